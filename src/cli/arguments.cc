@@ -49,8 +49,9 @@ Result<OffsetSpec> parse_offset_spec(std::string_view text, int64_t wall_now_ms)
   if (text == "beginning" || text == "earliest" || text == "start")
     return OffsetSpec{OffsetSpec::Kind::beginning, 0};
   if (text == "end" || text == "latest" || text == "-0") return OffsetSpec{OffsetSpec::Kind::end, 0};
-  if (!text.empty() && text.front() == '@') {
-    TRY_ASSIGN(const int64_t ms, parse_time(text.substr(1), wall_now_ms));
+  // kcat writes s@ and e@. A date cannot be taken for an offset, so it needs no mark.
+  if (take_prefix(text, "@") || take_prefix(text, "s@") || take_prefix(text, "e@") || text.find('-') == 4) {
+    TRY_ASSIGN(const int64_t ms, parse_time(text, wall_now_ms));
     return OffsetSpec{OffsetSpec::Kind::timestamp, ms};
   }
   const auto number = parse_integer(plain_number(text));

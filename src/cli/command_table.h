@@ -25,6 +25,17 @@ inline CLI::Validator time_in(int64_t unit_ms) {
   return {convert, ""};
 }
 
+/// CLI11's own checks name the largest double as their limit, with its 309 digits.
+inline CLI::Validator with_message(const CLI::Validator& check, const std::string& message) {
+  return {[check, message](std::string& text) { return check(text).empty() ? "" : text + message; }, ""};
+}
+inline CLI::Validator not_negative() {
+  return with_message(CLI::NonNegativeNumber, " is not a number from 0 on");
+}
+inline CLI::Validator positive() {
+  return with_message(CLI::PositiveNumber, " is not a number above 0");
+}
+
 /// Lets a number of bytes be given with a unit, such as 10MB.
 inline CLI::Validator size_in_bytes() {
   const auto convert = [](std::string& text) {

@@ -29,6 +29,13 @@ bool may_become_mark(std::string_view bytes) {
   });
 }
 
+/// Such text can be valid UTF-8. A zero byte in the first character or beside the first line end gives it away.
+bool has_wide_characters(std::string_view bytes) {
+  const size_t end = bytes.find_first_of("\r\n");
+  return bytes.substr(0, 2).contains('\0') ||
+         (end != bytes.npos && end > 0 && bytes.substr(end - 1, 3).contains('\0'));
+}
+
 /// The position of the first of U+0080 to U+009F in UTF-8.
 size_t first_high_control(std::string_view text, size_t from) {
   size_t at = text.find('\xc2', from);
@@ -98,8 +105,8 @@ Status TextDecoder::convert(std::string_view& bytes, bool at_end, std::string& o
     problem = EILSEQ;
   }
   // No text has these controls, but Windows writes the euro sign and curly quotes with their bytes.
-  if (const size_t control = first_high_control(out, begin);
-      control != out.npos && (encoding_.contains("8859") || encoding_.contains("LATIN"))) {
+  const bool is_latin = encoding_.contains("8859") || encoding_.contains("LATIN");
+  if (const size_t control = is_latin ? first_high_control(out, begin) : out.npos; control != out.npos) {
     out.resize(control);
     return Error(ErrorCode::parse_error,
                  fmt::format("the text is not {}, but may be windows-1252", encoding_));
@@ -118,9 +125,9 @@ Status TextDecoder::decode(std::string_view bytes, bool at_end, std::string& out
   }
   has_begun_ = true;
   if (is_start) TRY(read_mark(bytes));
-  if (is_start && is_utf8_ && bytes.substr(0, 2).contains('\0'))
+  if (is_start && is_utf8_ && has_wide_characters(bytes))
     return Error(ErrorCode::parse_error,
-                 "the text begins with a zero byte, like UTF-16 without a byte order mark, and is not UTF-8");
+                 "the text has zero bytes, like UTF-16 without a byte order mark, and is not UTF-8");
   const Status converted = convert(bytes, at_end, out);
   pending_ = bytes;
   return converted;

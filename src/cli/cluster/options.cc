@@ -13,7 +13,7 @@ void add_node(CLI::App* c, int32_t& node) {
   c->add_option("node", node, "The node.id of the node")
       ->required()
       ->type_name("NODE")
-      ->check(CLI::NonNegativeNumber);
+      ->check(not_negative());
 }
 
 }  // namespace
@@ -88,7 +88,7 @@ void add_cluster(CommandTable& table) {
                   "Replace the replicas of a broker that has been down for this long")
         ->type_name("SECONDS")
         ->transform(time_in(1000))
-        ->check(CLI::PositiveNumber)
+        ->check(positive())
         ->capture_default_str();
     c->add_option("--disk-limit", o.disk_limit_percent,
                   "Move replicas away from a broker whose disks are fuller than this")

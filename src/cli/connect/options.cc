@@ -54,7 +54,7 @@ void add_connect(CommandTable& table) {
   CLI::App* restart = of_connector(Verb::restart, "restart", "Restart a connector and its tasks");
   restart->add_option("--task", o.task, "Only this task")
       ->type_name("N")
-      ->check(CLI::NonNegativeNumber)
+      ->check(not_negative())
       ->excludes(restart->add_flag("--failed", o.only_failed, "Restart only failed instances"));
   of_connector(Verb::pause, "pause", "Pause a connector");
   of_connector(Verb::resume, "resume", "Resume a paused or stopped connector");
@@ -81,7 +81,7 @@ void add_connect(CommandTable& table) {
   verify
       ->add_option("--rate", o.rows_per_second, "Maximum rows and records to read per second; 0 is unlimited")
       ->type_name("N")
-      ->check(CLI::NonNegativeNumber);
+      ->check(not_negative());
   verify
       ->add_option("--wait", o.wait_seconds,
                    "How long the connector may take to catch up; 60 unless it is set")

@@ -121,7 +121,7 @@ void add_disk(CommandTable& table) {
       ->capture_default_str();
   c->add_option("--log-start-offset", o.log_start_offset, "Records below this offset count as deleted")
       ->type_name("OFFSET")
-      ->check(CLI::NonNegativeNumber);
+      ->check(not_negative());
   c->add_flag("--compacted", o.compacted,
               "Kafka has compacted this log, so gaps between its segments are no loss");
   add_yes(c, o.yes);

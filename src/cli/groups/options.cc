@@ -41,9 +41,7 @@ void add_group(CommandTable& table) {
   c->add_flag("--all-topics", o.all_topics, "All topics for which the group has committed offsets");
   c->add_flag("--to-earliest", o.to_earliest, "To the oldest record");
   c->add_flag("--to-latest", o.to_latest, "To the end");
-  c->add_option("--to-offset", o.to_offset, "To an offset")
-      ->type_name("OFFSET")
-      ->check(CLI::NonNegativeNumber);
+  c->add_option("--to-offset", o.to_offset, "To an offset")->type_name("OFFSET")->check(not_negative());
   c->add_option("--to-timestamp", o.to_timestamp, "To the first record of that time or later")
       ->type_name("TIME");
   c->add_option_function<int64_t>(

@@ -79,7 +79,7 @@ void add_mirror(CommandTable& table) {
   add_mirror_topics(c, check.topics);
   add_mirror_rate(c, "--rate", check.bytes_per_second,
                   "The speed for the estimate of the time (default 100MB)")
-      ->check(CLI::PositiveNumber);
+      ->check(positive());
   table.add_output(c);
 
   const auto add = [&](MirrorAction action, const char* name, const char* what) {

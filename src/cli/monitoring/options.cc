@@ -13,10 +13,10 @@ void add_monitoring(CommandTable& table) {
   c->add_option("-n,--count", top.count,
                 "Number of updates (default: until Ctrl-C on a terminal, otherwise 1)")
       ->type_name("N")
-      ->check(CLI::PositiveNumber);
+      ->check(positive());
   c->add_option("--rows", top.rows, "Topics, groups and APIs to show")
       ->type_name("N")
-      ->check(CLI::PositiveNumber)
+      ->check(positive())
       ->capture_default_str();
 
   auto& level = table.make_options<LogLevel>();
@@ -25,7 +25,7 @@ void add_monitoring(CommandTable& table) {
   c->add_option("level", level.level, "debug, info, warn or error; \"default\": the level of the root logger")
       ->type_name("LEVEL");
   c->add_option("--logger", level.logger, "Only this component")->type_name("NAME");
-  c->add_option("--broker", level.broker, "Only this broker")->type_name("ID")->check(CLI::NonNegativeNumber);
+  c->add_option("--broker", level.broker, "Only this broker")->type_name("ID")->check(not_negative());
 
   auto& bundle = table.make_options<DebugBundle>();
   c = table.broker_command(table.app(), "debug-bundle", "Collect state, metrics and logs for a bug report",

@@ -78,7 +78,7 @@ void add_fetch_options(CLI::App* c, perf::PerfLoad& o) {
       ->capture_default_str();
   c->add_option("--max-bytes", o.fetch.limits.max_bytes, "Maximum bytes of a fetch")
       ->transform(size_in_bytes())
-      ->check(CLI::PositiveNumber)
+      ->check(positive())
       ->capture_default_str();
   c->add_option("--min-bytes", o.fetch.limits.min_bytes, "A fetch waits until this many bytes are available")
       ->transform(size_in_bytes())
@@ -89,7 +89,7 @@ void add_fetch_options(CLI::App* c, perf::PerfLoad& o) {
   if (share) {
     c->add_option("--group", o.group, "Share group; --from-beginning needs a new one")->capture_default_str();
     c->add_option("--max-records", o.fetch.limits.max_records, "Records that a fetch asks for")
-        ->check(CLI::PositiveNumber)
+        ->check(positive())
         ->capture_default_str();
   } else {
     c->add_option("--fetchers", o.fetch.fetchers,
@@ -99,7 +99,7 @@ void add_fetch_options(CLI::App* c, perf::PerfLoad& o) {
     c->add_option("--partition-max-bytes", o.fetch.limits.partition_max_bytes,
                   "Maximum bytes per partition in a fetch")
         ->transform(size_in_bytes())
-        ->check(CLI::PositiveNumber)
+        ->check(positive())
         ->capture_default_str();
     c->add_flag("--verify", o.fetch.verify, "Check CRCs and the order of offsets in all fetched batches");
     c->add_flag("--read-committed", o.fetch.read_committed, "Fetch with the isolation level read_committed");

@@ -90,7 +90,7 @@ void add_produce(CommandTable& table) {
       ->capture_default_str();
   c->add_option("-p,--partition", o.partition, "Send all records to this partition")
       ->type_name("N")
-      ->check(CLI::NonNegativeNumber);
+      ->check(not_negative());
   c->add_flag("--keep-partition", o.keep_partition,
               "With --input json: send each record to the partition that it names")
       ->excludes("--partition");
@@ -131,9 +131,7 @@ void add_consume(CommandTable& table) {
   c->add_option("-g,--group", o.group, "Join this consumer group and commit offsets for it")
       ->type_name("NAME")
       ->excludes(until);
-  c->add_option("-n,--count", o.count, "Stop after this many records")
-      ->type_name("N")
-      ->check(CLI::NonNegativeNumber);
+  c->add_option("-n,--count", o.count, "Stop after this many records")->type_name("N")->check(not_negative());
   c->add_option("-p,--partition", o.partitions, "Only these partitions")->type_name("0,3,5-7");
   CLI::Option* end =
       c->add_flag("-e,--exit-at-end", o.exit_at_end, "Stop at the current end of the partitions");
@@ -143,6 +141,14 @@ void add_consume(CommandTable& table) {
       "-f,--format", o.format,
       "%t topic %p partition %o offset %k key %s value %h headers %T timestamp %K %S lengths; \\n \\t");
   format->type_name("FORMAT")->capture_default_str();
+  c->add_option_function<std::string>(
+       "-K,--key-separator",
+       [&o](const std::string& separator) {
+         o.format = "%k" + (separator == "%" ? "%%" : separator) + "%s\\n";
+       },
+       "Print the key and this text before each value")
+      ->type_name("TEXT")
+      ->excludes(format);
   c->add_flag("--raw", o.raw, "On a terminal, too, print the stored bytes: decode and escape nothing");
   c->add_flag(
       "--read-committed,!--read-uncommitted", o.read_committed,
@@ -208,12 +214,12 @@ void add_schema(CommandTable& table) {
   command(Verb::accept_loss, "accept-loss", "Allow changes again after the registry's topic has lost records")
       ->add_option("--highest-id", o.id, "Never assign the ids up to this one; records may still have them")
       ->type_name("ID")
-      ->check(CLI::PositiveNumber);
+      ->check(positive());
 
-  get->add_option("--id", o.id, "The schema with this id")->type_name("ID")->check(CLI::PositiveNumber);
+  get->add_option("--id", o.id, "The schema with this id")->type_name("ID")->check(positive());
   for (CLI::App* c : {list, get}) c->add_flag("--deleted", o.deleted, "Include deleted versions");
   for (CLI::App* c : {get, check, drop})
-    c->add_option("--version", o.version, "Only this version")->type_name("N")->check(CLI::PositiveNumber);
+    c->add_option("--version", o.version, "Only this version")->type_name("N")->check(positive());
   for (CLI::App* c : {add, check}) {
     c->add_option("file", o.file, "The schema: .avsc, .proto or .json; - is standard input")
         ->required()

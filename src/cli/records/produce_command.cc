@@ -210,7 +210,10 @@ Status feed_lines(const Produce& options, Session& session, Feed& feed, JsonInpu
     const bool is_read = record.ok();
     const Status added = is_read ? feed.add(std::move(record).value(), json.line.get()) : record.error();
     if (added.ok() || (is_read && added.code() != ErrorCode::invalid_argument)) return added;
-    return Error(added.code(), fmt::format("line {}: {}", number, added.error().message));
+    const bool is_indented = trim(line) == "{" || trim(line) == "[";
+    return Error(added.code(),
+                 fmt::format("line {}: {}{}", number, added.error().message,
+                             is_indented ? "; each record must be on one line, as `jq -c` writes it" : ""));
   };
   while (true) {
     // What was read is sent before this waits for more: a user may be typing.

@@ -10,9 +10,7 @@ namespace {
 void add_resource(CLI::App* c, client::ConfigResource& r) {
   c->add_option("--topic", r.topic, "A topic's configuration")->type_name("NAME");
   c->add_option("--group", r.group, "A group's configuration")->type_name("NAME");
-  c->add_option("--broker", r.broker, "One broker's configuration")
-      ->type_name("ID")
-      ->check(CLI::NonNegativeNumber);
+  c->add_option("--broker", r.broker, "One broker's configuration")->type_name("ID")->check(not_negative());
   c->add_flag("--broker-default", r.broker_default, "The defaults for all brokers");
 }
 

@@ -142,6 +142,10 @@ Result<Value> fit_decimal(const Schema& schema, Value decimal, Arena& arena) {
   const int16_t scale = schema.scale.value_or(decimal.scale());
   int shift = number.digits.empty() ? 0 : scale - decimal.scale();
   for (; shift < 0 && number.digits.back() == '0'; ++shift) number.digits.pop_back();
+  if (shift < 0 && schema.precision == 0)
+    return Error(ErrorCode::invalid_record,
+                 fmt::format("{} does not fit a decimal with {} digits after the point",
+                             decimal_to_text(decimal), scale));
   if (shift < 0 || (schema.precision > 0 && std::ssize(number.digits) + shift > schema.precision)) {
     return Error(ErrorCode::invalid_record, fmt::format("{} does not fit decimal({}, {})",
                                                         decimal_to_text(decimal), schema.precision, scale));

@@ -20,6 +20,8 @@ std::optional<std::string> canonical_value(const Option& option, const std::stri
 }
 
 std::string expected_value(const Option& option) {
+  if (option.type == OptionType::number && option.name.ends_with(".char"))
+    return "the number of a character, such as 59 for the semicolon or 9 for the tab";
   if (option.type == OptionType::number) return fmt::format("a number from {} to {}", option.min, option.max);
   if (option.type == OptionType::flag) return "true or false";
   if (!option.allowed.contains(',')) return fmt::format("supported; only {} is", option.allowed);

@@ -13,6 +13,7 @@ TEXT = {"type": "STRING", "isOptional": True}
 DECLARED = {"value.schema": json.dumps({"type": "STRUCT", "fieldSchemas": {"order_id": TEXT, "city": TEXT}})}
 TIME = {"type": "INT64", "name": "org.apache.kafka.connect.data.Timestamp"}
 TIMED = {"value.schema": json.dumps({"type": "STRUCT", "fieldSchemas": {"at": TIME}})}
+WHOLE = {"value.schema": json.dumps({"type": "STRUCT", "fieldSchemas": {"n": {"type": "INT64"}}})}
 
 
 def read(sink, files, config=(), kind="Csv"):
@@ -41,6 +42,8 @@ def test_every_usual_way_to_save_a_table(sink):
         (TABLE.replace(",", "þ").encode(), {"csv.separator.char": 254}, ROWS),
         (TABLE.encode("utf-16-be"), {"file.charset": "UTF-16BE"}, ROWS),
         (b"Order ID,CITY\n1,Leeds\n", DECLARED, [{"order_id": "1", "city": "Leeds"}]),
+        (b"sep=,\n" + TABLE.encode(), {}, ROWS),
+        (b"id,city\nnone,York\n1,Leeds\n", {"csv.skip.lines": 0}, [{"id": "none", "city": "York"}, {"id": "1", "city": "Leeds"}]),
         (b"note\na;b\n", {"csv.separator.char": 0}, [{"note": "a;b"}]),
         (b'id\n1\n\n""\n2\n\n', {}, [{"id": "1"}, {"id": ""}, {"id": "2"}]),
     ],
@@ -61,6 +64,13 @@ def test_settings_that_fit_the_file(sink, content, config, rows):
         (b"Orders\nid,city\n1,Leeds\n", {}, "csv.skip.lines"),
         (b"Orders\n\nid;city\n1;Leeds\n", {}, "csv.skip.lines"),
         (b"# Exported\n# Source\nid,city\n1,Leeds\n", {}, "csv.skip.lines"),
+        (b"Orders,January\nid,city\n1,Leeds\n", {}, "csv.skip.lines"),
+        (b"sep=;\nid;city\n", {}, "csv.separator.char=59"),
+        ("id¦city\n1¦Leeds\n".encode(), {}, "csv.separator.char=166"),
+        (b"n\n1.23457E+15\n", WHOLE, "how a spreadsheet rounds"),
+        (b"at\n01/02/24\n", TIMED | {"parser.timestamp.date.formats": "dd/MM/yyyy"}, "needs yy"),
+        (b"PK\3\4\x14\0\x86", {}, "a workbook"),
+        ("город\nМосква\n".encode("utf-16-le"), {}, "UTF-16"),
         (b"at\n1799523422\n", TIMED, "early in 1970"),
         (b"Orders,\norder_id,city\n", DECLARED, "the columns are Orders"),
         (b"order_id,town\n1,Leeds\n", DECLARED, "no column for city"),
@@ -82,6 +92,10 @@ def test_a_task_continues_a_file_after_its_encoding_is_corrected(sink):
     sink.connect.await_task("source")
     source.messages(3)
     assert source.values() == [{"id": "0", "city": "Leeds"}, *ROWS]
+
+
+def test_a_field_without_its_column_is_named(sink):
+    read(sink, [b"order_id\n1\n"], DECLARED).await_activity("no column for city")
 
 
 def test_a_json_member_is_not_dropped_silently(sink):

@@ -107,6 +107,9 @@ def test_typed_values(broker):
     assert produce(broker, rf"t -K \t -Z --timestamp {now}", b"ann\ttea\nbo\t\n")[0] == 0
     assert stored(broker, "t", "--from", f"@{now}", "--count", "1,000") == [("ann", "tea"), ("bo", None)]
     assert stored(broker, "t", "--from", f"@{now + 60}") == []
+    for start in f"s@{now}000", "2020-01-01":
+        assert millrace(broker, "consume", "t", "-o", start, "-K", ":", "-n", 1)[1] == "ann:tea\n"
+    assert "-1 is not a number from 0 on" in millrace(broker, "produce", "t", "-p", "-1")[1]
     reset = ["group", "reset-offsets", "g", "--topic", "t", "--json"]
     for option, value, offset in ("--to-timestamp", now + 60, 2), ("--to-datetime", "2020-01-01T00:00:00.000", 0):
         assert json.JSONDecoder().raw_decode(millrace(broker, *reset, option, value)[1])[0][0]["new_offset"] == offset

@@ -205,6 +205,10 @@ Result<serde::ParsedTime> DatePattern::read(std::string_view text, int64_t now_m
         part.letter == 'S' && (part.count > 3 || before.ends_with('.') || before.ends_with(','));
     if (is_fraction && fields.millis != 0 && text.size() - rest.size() - before.size() != 3)
       return refuse("S counts milliseconds, so the fraction of a second must have three digits");
+    // Java reads "01/02/24" with yyyy as a day in the year 24.
+    if (policy == Rest::refused && part.letter == 'y' && part.count > 2 &&
+        text.size() - rest.size() - before.size() <= 2)
+      return refuse("a year of two digits needs yy");
     if (fits) continue;
     if (part.letter == 'Y') return refuse("Y is the year of the week; write y");
     return refuse(

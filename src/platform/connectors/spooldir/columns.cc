@@ -181,9 +181,10 @@ Status Columns::set_names(const std::vector<std::string>& names, bool ignore_cas
   if (!unfilled.empty() && !unused.empty())
     return bad_record("there is no column for {}, and value.schema has no field for {}", listed(unfilled),
                       listed(unused));
-  const std::string before = std::exchange(omitted_, listed(unused));
-  if (omitted_ != before && !unused.empty())
-    context_->trace().warn("value.schema leaves out the columns {}", omitted_);
+  const std::string now = !unused.empty()     ? "value.schema leaves out the columns " + listed(unused)
+                          : !unfilled.empty() ? "the file has no column for " + listed(unfilled)
+                                              : "";
+  if (std::exchange(mismatch_, now) != now && !now.empty()) context_->trace().warn("{}", now);
   return {};
 }
 
@@ -223,6 +224,10 @@ Result<Value> Columns::value_of(const Schema& field, Value cell, serde::Arena& a
     if (!decoder) decoder = serde::json_decoder(type);
     return decoder->decode(as_bytes(text), arena);
   }
+  const bool is_exact = type.kind() == serde::Kind::integer || type.logical == Logical::decimal;
+  if (is_exact && text.contains("E+"))
+    return bad_record("'{}' is how a spreadsheet rounds a long number; export the column as text",
+                      bounded_text(text));
   if (type.logical == Logical::none || type.logical == Logical::decimal)
     return serde::scalar_from_text(type, text, arena);
   if (type.logical == Logical::timestamp_millis && formats_.empty() && text.size() >= 8 &&
@@ -233,7 +238,8 @@ Result<Value> Columns::value_of(const Schema& field, Value cell, serde::Arena& a
         text);
   if (const auto time = time_of(type.logical, text); time && serde::in_range(type.type, *time))
     return Value::integer(*time);
-  return bad_record("'{}' does not fit parser.timestamp.date.formats", bounded_text(text));
+  return bad_record("'{}' does not fit parser.timestamp.date.formats; a year of two digits needs yy",
+                    bounded_text(text));
 }
 
 std::optional<int64_t> Columns::time_of(Logical logical, std::string_view text) const {

@@ -17,8 +17,8 @@ class Columns {
   std::vector<std::string> declared() const;
   /// Names the cells of the following rows. Error: invalid_record.
   Status set_names(const std::vector<std::string>& names, bool ignore_case);
-  /// The names of the last set_names() that are in neither schema.
-  const std::string& omitted() const { return omitted_; }
+  /// Which names of the last set_names() are in neither schema, or which fields lack their column. Empty if all fit.
+  const std::string& mismatch() const { return mismatch_; }
   /// `cells` has null or a string for each name. Error: invalid_record.
   Status fill(std::span<const serde::Value> cells, serde::Arena& arena, connect::Record& record);
 
@@ -39,7 +39,7 @@ class Columns {
   Part key_;
   Part value_;
   std::optional<std::string> generated_name_;
-  std::string omitted_;
+  std::string mismatch_;
   std::optional<size_t> timestamp_field_;
   std::vector<connect::DatePattern> formats_;
   serde::Zone zone_;

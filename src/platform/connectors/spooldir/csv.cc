@@ -1,5 +1,7 @@
 #include "platform/connectors/spooldir/csv.h"
 
+#include <utility>
+
 namespace millrace::connectors::spooldir {
 namespace {
 
@@ -11,20 +13,33 @@ bool ends_cell(std::string_view text, size_t at, const CsvStyle& style) {
   return is_separator(text, at, style) || text[at] == '\n' || text[at] == '\r';
 }
 
+/// The position of the next character that may be a quote, an escape or the end of a cell.
+size_t skip_plain(std::string_view text, size_t at, const CsvStyle& style) {
+  const char separator = style.separator.front(), quote = style.quote.value_or('\n'),
+             escape = style.escape.value_or('\n');
+  for (; at < text.size(); ++at) {
+    const char c = text[at];
+    if (c == separator || c == quote || c == escape || c == '\n' || c == '\r') break;
+  }
+  return at;
+}
+
 /// Reads from `at`, and returns the position of the closing quote or of the cell's end.
 size_t read_cell(std::string_view text, size_t at, bool quoted, const CsvStyle& style, std::string& cell) {
-  for (cell.clear(); at < text.size(); ++at) {
+  for (cell.clear();; ++at) {
+    const size_t plain = std::exchange(at, skip_plain(text, at, style));
+    cell.append(text.substr(plain, at - plain));
+    if (at == text.size()) return at;
     const char c = text[at];
     const char next = at + 1 < text.size() ? text[at + 1] : '\n';
     const bool is_quote = quoted && c == style.quote;
     if (is_quote ? next == c : c == style.escape && (next == c || next == style.quote)) {
       ++at;
     } else if (quoted ? is_quote : ends_cell(text, at, style)) {
-      break;
+      return at;
     }
     cell += text[at];
   }
-  return at;
 }
 
 }  // namespace

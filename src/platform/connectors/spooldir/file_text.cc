@@ -22,6 +22,9 @@ Status FileText::read_more() {
   const ssize_t got = ::pread(file_.get(), bytes_.data(), bytes_.size(), read_);
   if (got < 0) return connect::unavailable(io::posix_error(errno, "read", name_).message);
   if (got == 0) return connect::unavailable(name_ + " has become shorter");
+  if (read_ == 0 && (bytes_.starts_with("PK\3\4") || bytes_.starts_with("\x1f\x8b")))
+    return Error(ErrorCode::invalid_record,
+                 "it is a workbook or a compressed file; save it as plain text, such as CSV");
   read_ += got;
   fault_ = decoder_.decode({bytes_.data(), static_cast<size_t>(got)}, read_ == size_, text_);
   return {};

@@ -19,16 +19,52 @@ namespace {
 constexpr int kRowsBelowTitleMax = 20;
 
 /// A usual separator that splits `row` into at least as many columns as that of `style`, which gives `columns`.
-std::optional<char> other_separator(std::string_view row, size_t columns, const CsvStyle& style) {
-  for (const char other : std::string_view(",;\t|")) {
+std::optional<char32_t> other_separator(std::string_view row, size_t columns, const CsvStyle& style) {
+  for (const char32_t code : std::u32string_view(U",;\t|^~\u00a6\x01\x1f")) {
+    std::string other;
+    append_code_point(code, other);
     size_t count = 0;
-    for (bool is_quoted = false; const char c : row) {
-      is_quoted ^= c == style.quote;
-      count += c == other && !is_quoted ? 1 : 0;
+    bool is_quoted = false;
+    for (size_t at = 0; at < row.size(); ++at) {
+      is_quoted ^= row[at] == style.quote;
+      count += !is_quoted && row.substr(at).starts_with(other) ? 1U : 0U;
     }
-    if (other != style.separator.front() && count > 0 && count + 1 >= columns) return other;
+    if (other != style.separator && count > 0 && count + 1 >= columns) return code;
   }
   return std::nullopt;
+}
+
+bool begins_with_digit(Value cell) {
+  const std::string_view text = cell.is_null() ? "" : trim(cell.as_string());
+  return text.find_first_of("0123456789") == (text.starts_with('-') ? 1U : 0U);
+}
+
+/// A title can fill as many cells as the table. The row below it is then all words, also in a column of numbers.
+Status check_for_second_header(std::string_view rest, bool at_end, const CsvStyle& style,
+                               serde::Arena& arena) {
+  std::vector<Value> cells;
+  std::vector<bool> is_numeric;
+  int below = 0;
+  for (; below <= kRowsBelowTitleMax && !rest.empty();) {
+    const Result<size_t> bytes = split_row(rest, at_end, style, arena, cells);
+    if (!bytes.ok() || *bytes == 0) break;
+    rest.remove_prefix(*bytes);
+    if (cells.empty()) continue;
+    if (below++ == 0) {
+      const auto is_word = [](Value cell) {
+        return !cell.is_null() && !cell.as_string().empty() && !begins_with_digit(cell);
+      };
+      if (!std::ranges::all_of(cells, is_word)) return {};
+      is_numeric.assign(cells.size(), true);
+      continue;
+    }
+    for (size_t i = 0; i < std::min(cells.size(), is_numeric.size()); ++i)
+      is_numeric[i] = is_numeric[i] && begins_with_digit(cells[i]);
+  }
+  if (below < 2 || !std::ranges::contains(is_numeric, true)) return {};
+  return bad_record(
+      "the row below it looks like the header: set csv.skip.lines if this is a title, or csv.skip.lines=0 if "
+      "it is the header");
 }
 
 /// A header of one column is often a title, and more lines of text may stand between it and the table.
@@ -64,6 +100,7 @@ Status RowParser::configure(const service::Options& options) {
   has_header_ = options.flag("csv.first.row.as.header");
   ignores_case_ = !options.flag("csv.case.sensitive.field.names");
   skipped_lines_ = options.number("csv.skip.lines");
+  may_have_title_ = !options.is_set("csv.skip.lines");
   for (const char* key : {"csv.separator.char", "csv.quote.char", "csv.escape.char"}) {
     if (options.number(key) == '\n' || options.number(key) == '\r')
       return connect::wrong_setting(key, "it cannot be a line break");
@@ -128,7 +165,15 @@ Result<RowParser::Row> RowParser::parse_csv(std::string_view text, bool at_end, 
   if (std::ranges::all_of(cells_, is_blank) && !(style_.quote && row.contains(*style_.quote)))
     return Row{bytes};
   if (names_.empty()) {
+    // Excel's way to name the separator.
+    if (std::string_view named = row.substr(0, row.find_first_of("\r\n"));
+        take_prefix(named, "sep=") && named.size() == 1) {
+      if (named == style_.separator) return Row{bytes};
+      return bad_record("it names the separator {:?}: set csv.separator.char={}", named[0], int{named[0]});
+    }
     TRY(read_first_row(row));
+    if (has_header_ && generates_ && may_have_title_ && named_columns_ > 1)
+      TRY(check_for_second_header(text.substr(bytes), at_end, style_, arena));
     if (has_header_ && generates_ && named_columns_ == 1 && style_.separator.front() != '\0')
       TRY(check_one_column(text.substr(bytes), at_end, style_, arena));
     if (has_header_) return Row{bytes};
@@ -145,9 +190,9 @@ Status RowParser::read_first_row(std::string_view row) {
       (has_header_ || cells_.size() == 1) && style_.separator.front() != '\0';
   if (const auto other = other_separator(row, cells_.size(), style_); other && may_have_other_separator)
     return bad_record(
-        "its columns seem to be separated by {:?}: set csv.separator.char={}, or 0 if there is only one "
+        "its columns seem to have another separator: set csv.separator.char={}, or 0 if there is only one "
         "column",
-        *other, int{*other});
+        uint32_t{*other});
   std::vector<std::string> texts;
   for (const Value cell : cells_) texts.emplace_back(cell.is_null() ? "" : trim(cell.as_string()));
   if (!has_header_ && !generates_) {
@@ -207,7 +252,9 @@ Status RowParser::parse_json(std::string_view text, serde::Arena& arena, connect
     record.value = {string_, Value::string(text)};
     return {};
   }
-  if (!text.starts_with('{')) return bad_record("it is not a JSON object");
+  if (!text.starts_with('{'))
+    return bad_record("it is not a JSON object{}",
+                      text.starts_with('[') ? "; `jq -c '.[]'` splits an array" : "");
   if (!json_cells_) names_ = columns_->declared();
   if (generates_ || !json_cells_) TRY(learn_members(text, arena));
   TRY_ASSIGN(const Value cells, json_cells_->decode(as_bytes(text), arena));

@@ -19,8 +19,7 @@ class RowParser {
   Status configure(const service::Options& options);
 
   void begin_file();
-  /// Those of the last file that are in neither schema, as a list for people.
-  std::string omitted_columns() const { return columns_ ? columns_->omitted() : ""; }
+  std::string mismatch() const { return columns_ ? columns_->mismatch() : ""; }
   /// Whether the start of the file is still needed. After that, reading may continue at any row.
   bool needs_head() const { return lines_left_ > 0 || (format_ == Format::csv && names_.empty()); }
   /// Reads the first row of `text`, which is not empty. The record refers only to `arena`. Error: invalid_record.
@@ -41,6 +40,7 @@ class RowParser {
   bool has_header_ = false;
   bool ignores_case_ = false;
   bool generates_ = false;
+  bool may_have_title_ = false;
   int64_t skipped_lines_ = 0;
   std::unique_ptr<serde::Decoder> any_json_;
   // Of the current file.

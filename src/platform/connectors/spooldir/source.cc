@@ -131,8 +131,7 @@ class Source final : public connect::SourceTask {
   void describe(std::string words) {
     if (broken_ > 0) words += fmt::format("; {} files moved to error.path", broken_);
     if (misnamed_ > 0) words += fmt::format("; {} names are not UTF-8 and are skipped", misnamed_);
-    if (!parser_.omitted_columns().empty())
-      words += "; value.schema leaves out the columns " + parser_.omitted_columns();
+    if (!parser_.mismatch().empty()) words += "; " + parser_.mismatch();
     context_.set_activity(words);
   }
 
