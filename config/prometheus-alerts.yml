@@ -12,8 +12,18 @@ groups:
           summary: "{{ $labels.instance }} does not answer scrapes."
           description: "Read the node's log. A node that is still starting shows at /health what it waits for."
 
+      # Every problem of /health that has no rule of its own, also those that a later release adds.
+      - alert: MillraceProblem
+        expr: >-
+          millrace_problem{kind!~"storage_failed|partitions_offline|refusing_writes|deletion_suspended|tiering_failing|mirror_failing|certificate|unauthenticated_listener"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} reports the problem {{ $labels.kind }}."
+          description: "/health and `millrace cluster status` give the reason."
+
       - alert: MillraceDeletionSuspended
-        expr: millrace_clock_untrusted + millrace_retention_defaults_differ > 0
+        expr: millrace_problem{kind="deletion_suspended"}
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -37,7 +47,7 @@ groups:
           description: "A failover would lose these records. Check the mirror's throttle, and whether it is paused."
 
       - alert: MillraceTieringFailing
-        expr: millrace_tier_failing > 0
+        expr: millrace_problem{kind="tiering_failing"}
         for: 5m
         labels: {severity: warning}
         annotations:

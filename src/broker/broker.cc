@@ -478,6 +478,10 @@ std::string Broker::tiering_problem() const {
   return tiering_->problem();
 }
 
+std::vector<std::string> Broker::mirror_problems() const {
+  return views_->loop_state(0).mirrors->problems();
+}
+
 std::optional<Broker::NoController> Broker::no_controller() const {
   const int64_t now_ms = env_.clock->now().mono_ms;
   const int64_t session_ms = config_.setting_int(views_->image(), "broker.session.timeout.ms");

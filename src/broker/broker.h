@@ -91,6 +91,8 @@ class Broker {
   std::vector<std::string> dead_letter_warnings() const;
   /// Why uploads, reads from the object store or restore points fail; empty if they do not.
   std::string tiering_problem() const;
+  /// Why mirrors do not copy everything.
+  std::vector<std::string> mirror_problems() const;
   struct NoController {
     std::string reason;
     bool leads = false;           // some partitions are still served

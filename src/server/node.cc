@@ -10,7 +10,6 @@
 #include <thread>
 #include <utility>
 
-#include "base/strings/json_string.h"
 #include "broker/cluster/credentials.h"
 #include "broker/cluster/safe_stop.h"
 #include "io/marked_store.h"
@@ -234,6 +233,7 @@ Status Node::run_start(const std::function<bool()>& give_up) {
   TRY_ASSIGN(broker::BrokerConfig of_broker, broker_config());
   server_->make_broker(std::move(of_broker));
   register_process_metrics();
+  register_problem_metrics();
   has_broker_ = true;
   watch_certificates();
   return wait_for_broker(give_up);
@@ -357,6 +357,7 @@ void Node::make_server() {
   environment.trace = trace_;
   environment.trace_levels = &trace_levels_;
   environment.recent_log = [this] { return recent_log_.text(); };
+  environment.problems = [this] { return problems_report(); };
   environment.is_clock_synchronized = is_clock_synchronized;
   environment.write_back = [this](const std::string& directory) { disk_->write_back(directory); };
   environment.on_all_directories_failed = [this] {
@@ -455,56 +456,6 @@ http::ServerEnvironment Node::http_environment() {
           .connections_max = share_descriptors(config_, host_, shared_process_).each_service};
 }
 
-http::Response Node::status_response(int code, std::string_view status, const std::string& reason) const {
-  std::string body = "{\"status\":" + json_quoted(status);
-  if (!reason.empty()) body += ",\"reason\":" + json_quoted(reason);
-  std::vector<std::string> listed = ending_ ? std::vector<std::string>() : warnings();
-  for (std::string& warning : listed) warning = json_quoted(warning);
-  if (!listed.empty()) body += fmt::format(",\"warnings\":[{}]", fmt::join(listed, ","));
-  return http::Response{code, body + "}\n", "", {{kNodeIdHeader, std::to_string(config_.node_id.v)}}};
-}
-
-http::Response Node::health() const {
-  // One failed data directory is enough for 503: the partitions in it cannot be served.
-  if (ending_) return status_response(503, "stopping");
-  if (!server_->serving()) {
-    return status_response(
-        503, "starting", "waiting for " + (has_broker_ ? server_->broker().waiting_for() : "its listeners"));
-  }
-  const std::string health_problem = server_->broker().health_problem();
-  if (!health_problem.empty()) return status_response(503, "storage_failed", health_problem);
-  if (const auto alone = server_->broker().no_controller())
-    return status_response(alone->leads ? 200 : 503, "no_controller", alone->reason);
-  // Status 200: the broker works, and a restart would not help.
-  const std::string offline = server_->broker().offline_partitions();
-  if (!offline.empty()) return status_response(200, "partitions_offline", offline);
-  const std::string refused = server_->broker().refused_writes();
-  if (!refused.empty()) return status_response(200, "refusing_writes", refused);
-  const std::string suspended = server_->broker().suspended_deletion();
-  if (!suspended.empty()) return status_response(200, "deletion_suspended", suspended);
-  const std::string tiering = server_->broker().tiering_problem();
-  if (!tiering.empty()) return status_response(200, "tiering_failing", tiering);
-  return status_response(200, "ok");
-}
-
-// A node that has caught up stays ready. Otherwise the fault of another node could take this one out of its load
-// balancer, or let an orchestrator evict it as if it were down already.
-http::Response Node::readiness() {
-  if (ending_ || !server_->serving() || !server_->broker().health_problem().empty()) {
-    http::Response reason = health();
-    reason.status = 503;  // also if another thread has just finished the start
-    return reason;
-  }
-  if (wants_to_stop_) return status_response(503, "stopping");
-  if (const auto alone = server_->broker().no_controller(); alone && alone->is_left_behind && !alone->leads)
-    return status_response(503, "no_controller", alone->reason);
-  const std::string missing = caught_up_ ? "" : server_->broker().missing_for_readiness();
-  if (!missing.empty()) return status_response(503, "catching_up", missing);
-  // The node may have much to copy when an offline partition gets a leader.
-  caught_up_ = caught_up_ || server_->broker().offline_partitions().empty();
-  return status_response(200, "ready");
-}
-
 void Node::announce(int64_t begun_ns) const {
   trace_.info("millrace {} serves as node {} of cluster {}, started in {} ms", kVersion, config_.node_id.v,
               cluster_id(), (clock_.mono_ns() - begun_ns) / 1'000'000);
@@ -598,17 +549,6 @@ void Node::watch_certificates() {
     return own != nullptr ? *own : meta::ConfigValues();
   });
   for (const std::string& warning : networks_->warnings(clock_.now().wall_ms)) trace_.warn("{}", warning);
-}
-
-std::vector<std::string> Node::warnings() const {
-  std::vector<std::string> all = networks_->warnings(clock_.now().wall_ms);
-  all.insert(all.end(), config_.exposures.begin(), config_.exposures.end());
-  if (!server_->serving()) return all;
-  all.push_back(server_->broker().auto_join().missing_vote());
-  all.push_back(server_->broker().safe_stop().obstacle());
-  all.append_range(server_->broker().dead_letter_warnings());
-  std::erase(all, "");
-  return all;
 }
 
 void Node::set_reach(Reach reach) {

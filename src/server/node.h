@@ -97,9 +97,6 @@ class Node {
   Status wait_for_broker(const std::function<bool()>& give_up);
   Status listen_internal();
   Status listen_admin();
-  http::Response status_response(int code, std::string_view status, const std::string& reason = "") const;
-  http::Response health() const;
-  http::Response readiness();
   http::Response metrics() const;
   Status run_start(const std::function<bool()>& give_up);
   void announce(int64_t begun_ns) const;
@@ -107,7 +104,17 @@ class Node {
   Result<broker::BrokerConfig> broker_config();
   meta::ConfigValues settings_in_force(const broker::BrokerConfig& config) const;
   void watch_certificates();
-  std::vector<std::string> warnings() const;
+
+  // node_health.cc; on the control loop.
+  struct Problem;
+  /// The one list for /health, the metrics, `millrace cluster status` and the console. The worst come first.
+  std::vector<Problem> problems() const;
+  std::string problems_report() const;
+  void register_problem_metrics();
+  http::Response status_response(int code, std::string_view status, const std::string& reason,
+                                 const std::vector<Problem>& found) const;
+  http::Response health() const;
+  http::Response readiness();
 
   struct Suspension;
 

@@ -248,6 +248,15 @@ void Mirrors::publish() {
   env().control_loop->post([published = published_, current] { *published = std::move(*current); });
 }
 
+std::vector<std::string> Mirrors::problems() const {
+  std::vector<std::string> all;
+  for (const MirrorStatus& mirror : published_->mirrors) {
+    if (const std::string problem = first_problem(mirror); !problem.empty())
+      all.push_back(fmt::format("mirror {}: {}", mirror.name, problem));
+  }
+  return all;
+}
+
 void Mirrors::register_metrics() {
   const auto published = published_;
   const auto per_topic = [&](const char* name, const char* help,

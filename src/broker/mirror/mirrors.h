@@ -23,6 +23,8 @@ class Mirrors : public MirrorPart {
   void wake();
   void serve(const wire::MirrorRequest& request, const Reply& reply);
   void close();
+  /// The first problem of each mirror, as of some seconds ago. On the control loop.
+  std::vector<std::string> problems() const;
 
  private:
   struct Running {

@@ -35,22 +35,24 @@ void answer_report(Call call, const std::string& name) {
   const BrokerEnvironment& env = call.broker().environment();
   if (name == kLogReport && env.recent_log)
     return reply_with_report(call, name, ErrorCode::none, env.recent_log());
-  if (name != kMetricsReport && name != kTierReport)
-    return reply_with_report(call, name, ErrorCode::invalid_request);
+  LoopState& state = call.loop_state();
+  std::function<std::string()> compute;
+  if (name == kMetricsReport) compute = [&env] { return env.metrics->expose(); };
+  if (name == kTierReport) compute = [&state] { return state.broker.tiering().report(); };
+  if (name == kProblemsReport) compute = env.problems;
+  if (!compute) return reply_with_report(call, name, ErrorCode::invalid_request);
 
   // These reports are computed on the control loop, which also sends heartbeats. Requests that arrive meanwhile share
   // one computation, so that clients cannot fill the queue of that loop.
-  LoopState& state = call.loop_state();
   auto& waits = state.report_waits[name];
   waits.push_back([name, shared = share(std::move(call))](std::string_view text) {
     reply_with_report(*shared, name, ErrorCode::none, text);
   });
   if (waits.size() > 1) return;
-  env.control_loop->post([&env, &state, name] {
-    state.loop->post(
-        [&state, name, text = name == kTierReport ? state.broker.tiering().report() : env.metrics->expose()] {
-          for (const auto& reply : std::exchange(state.report_waits[name], {})) reply(text);
-        });
+  env.control_loop->post([&state, name, compute] {
+    state.loop->post([&state, name, text = compute()] {
+      for (const auto& reply : std::exchange(state.report_waits[name], {})) reply(text);
+    });
   });
 }
 

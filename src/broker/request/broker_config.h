@@ -61,6 +61,8 @@ struct BrokerEnvironment {
   TraceLevels* trace_levels = nullptr;  // the adjustable log levels of `trace`; null: they cannot change
   /// Returns the latest lines of the program log, on any thread. May be empty.
   std::function<std::string()> recent_log;
+  /// Returns the text of kProblemsReport, on the control loop. May be empty.
+  std::function<std::string()> problems;
   /// Called once, on the control loop, when every data directory has failed. The broker then serves nothing
   /// and the process should end.
   std::function<void()> on_all_directories_failed;

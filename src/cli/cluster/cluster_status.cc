@@ -3,37 +3,31 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <ranges>
 
 #include "cli/cluster/balancer_report.h"
 #include "cli/output/json.h"
 #include "cli/output/progress_line.h"
 #include "cli/output/table.h"
 #include "cli/units.h"
-#include "client/admin/cluster_state.h"
-#include "client/admin/log_dirs.h"
-#include "client/admin/partition_health.h"
-#include "client/admin/reports.h"
+#include "client/admin/cluster_health.h"
 
 namespace millrace::cli {
 namespace {
 
 struct Room {
   bool known = false;
-  bool cordoned = false;
   int64_t total = 0;
   int64_t free = 0;
   int64_t failed_directories = 0;
   std::vector<std::string> full_directories;  // clients may not write to them
 };
 
-Room room_of(Session& session, int32_t broker) {
+Room room_of(const client::ClusterHealth& health, int32_t broker) {
   Room out;
-  const auto answer = client::describe_log_dirs(session, broker, client::PartitionsByTopic());
-  if (!answer.ok()) return out;
+  const auto answer = health.directories.find(broker);
+  if (answer == health.directories.end() || answer->second.empty()) return out;
   out.known = true;
-  for (const auto& d : *answer) {
-    out.cordoned = d.is_cordoned;
+  for (const auto& d : answer->second) {
     if (d.error_code != 0) {
       ++out.failed_directories;
       continue;
@@ -43,27 +37,6 @@ Room room_of(Session& session, int32_t broker) {
     if (d.usable_bytes > 0) out.free += d.usable_bytes;
   }
   return out;
-}
-
-// Why the broker has suspended retention; empty if it has not, or if its metrics cannot be read.
-std::string suspension_of(Session& session, int32_t broker) {
-  const Result<std::string> report = client::read_report(session, broker, kMetricsReport);
-  if (!report.ok()) return {};
-  const client::MetricsPage metrics(*report);
-  if (metrics.sum("millrace_clock_untrusted") > 0)
-    return fmt::format("its clock is not trusted, {:+.0f} s", metrics.sum("millrace_clock_skew_seconds"));
-  return metrics.sum("millrace_retention_defaults_differ") > 0 ? "the defaults for retention differ" : "";
-}
-
-constexpr size_t kNamesMax = 20;
-
-template <class Names>
-std::string some_of(const Names& names) {
-  std::vector<std::string> shown;
-  for (const std::string& name : names | std::views::take(kNamesMax)) shown.push_back(printable(name));
-  std::string text = fmt::format("{}", fmt::join(shown, ", "));
-  if (names.size() > kNamesMax) text += fmt::format(" and {} more", names.size() - kNamesMax);
-  return text;
 }
 
 struct NodeLine {
@@ -113,7 +86,8 @@ Status execute(const ClusterStatus&, const CommandContext& context) {
   const int64_t deadline = session.mono_ms() + context.connection.timeout_ms;
   TRY_ASSIGN(const auto quorum, wait_for_quorum(session, deadline));
   TRY_ASSIGN(const auto state, with_retries(session, deadline, [&] { return read_cluster(session); }));
-  TRY_ASSIGN(const client::PartitionHealth health, client::partition_health(session, state));
+  TRY_ASSIGN(const client::ClusterHealth checked, client::check_cluster(session, state));
+  const client::PartitionHealth& health = checked.partitions;
 
   std::map<int32_t, int64_t> leads;
   for (const auto& [name, topic] : state.view.topics()) {
@@ -136,7 +110,6 @@ Status execute(const ClusterStatus&, const CommandContext& context) {
                {"disk_free_bytes", "DISK FREE", Column::Unit::bytes},
                {"failed_directories", "FAILED DIRS"}});
   std::vector<std::string> full;
-  std::vector<std::string> suspended;
   std::vector<int32_t> drained;
   for (const auto& [id, n] : nodes) {
     if (n.broker == nullptr) {
@@ -157,10 +130,8 @@ Status execute(const ClusterStatus&, const CommandContext& context) {
       continue;
     }
     const client::BrokerState& b = *n.broker;
-    const Room room = b.alive ? room_of(session, id) : Room();
-    if (const std::string why = room.known ? suspension_of(session, id) : ""; !why.empty())
-      suspended.push_back(fmt::format("broker {} ({})", id, why));
-    if (room.cordoned) drained.push_back(id);
+    const Room room = room_of(checked, id);
+    if (checked.is_drained(id)) drained.push_back(id);
     for (const std::string& d : room.full_directories) full.push_back(fmt::format("{} on {}", d, id));
     table.add({int64_t{id}, roles_of(n), std::string(b.alive ? "alive" : "fenced"), b.endpoint.host,
                int64_t{b.endpoint.port}, b.rack ? Cell(*b.rack) : Cell(), leads[id], loads[id].preferred,
@@ -197,7 +168,16 @@ Status execute(const ClusterStatus&, const CommandContext& context) {
     json["drained_brokers"] = drained;
     json["topics_refusing_acks_all"] = health.refusing;
     json["directories_refusing_writes"] = full;
-    json["deletion_suspended"] = suspended;
+    json["deletion_suspended"] = json["problems"] = Json::array();
+    for (const client::Problem& problem : checked.problems) {
+      if (problem.kind == "deletion_suspended")
+        json["deletion_suspended"].push_back(fmt::format("{} ({})", problem.what, problem.why));
+      json["problems"].push_back({{"kind", problem.kind},
+                                  {"node", problem.node < 0 ? Json() : Json(problem.node)},
+                                  {"what", problem.what},
+                                  {"why", problem.why}});
+    }
+    json["unchecked"] = checked.unchecked;
     return print(render_json(json));
   }
   std::string text = fmt::format(
@@ -208,26 +188,11 @@ Status execute(const ClusterStatus&, const CommandContext& context) {
       counted(state.view.topics().size(), "topic"), counted(health.partitions, "partition"),
       health.under_replicated, health.under_min_isr, health.at_min_isr, health.leaderless, health.offline,
       health.not_preferred, state.moves.size());
-  if (health.leaderless > 0)
-    text += "\"millrace partition elect --unclean --all --dry-run\" shows why partitions have no leader\n";
-  for (const client::QuorumReplica& voter : quorum.voters) {
-    if (quorum.observer(voter.node) == nullptr) continue;
-    text += fmt::format(
-        "node {0} has a new directory and no vote. If its old disk still exists, see \"A disk was not "
-        "mounted\" in docs/operating/recovery.md. Otherwise run \"millrace cluster replace {0}\"\n",
-        voter.node);
-  }
+  for (const client::Problem& problem : checked.problems)
+    text += fmt::format("{}\n  {}\n", printable(problem.what), printable(problem.why));
+  for (const std::string& sentence : checked.unchecked) text += sentence + '\n';
   if (!drained.empty())
     text += fmt::format("drained, taking no new replicas: {}\n", fmt::join(drained, ", "));
-  if (!health.damaged.empty())
-    text += fmt::format("damaged, missing or in a failed directory: {}\n", some_of(health.damaged));
-  if (!health.refusing.empty()) {
-    text += fmt::format("refusing acks=all (fewer in-sync replicas than min.insync.replicas): {}\n",
-                        some_of(health.refusing));
-  }
-  if (!full.empty()) text += fmt::format("nearly full, refusing writes: {}\n", fmt::join(full, ", "));
-  if (!suspended.empty())
-    text += fmt::format("deletion is suspended, see /health: {}\n", fmt::join(suspended, ", "));
   if (!balancer.ok()) {
     text +=
         fmt::format("the report of the balancer cannot be read: {}\n", printable(balancer.error().message));

@@ -18,6 +18,14 @@ Error told(int16_t code, const std::optional<std::string>& message) {
   return {known, text.empty() ? std::string(error_name(known)) : text};
 }
 
+template <class Request>
+Result<typename Request::Response> ask_within(Session& session, const Request& request, int64_t timeout_ms) {
+  if (timeout_ms >= session.timeout_ms()) return session.call(Target::any(), request);
+  const CallOptions options{.timeout_ms = timeout_ms, .request_timeout_ms = timeout_ms};
+  return session.wait<typename Request::Response>(
+      [&](auto done) { session.client().call(Target::any(), request, options, nullptr, std::move(done)); });
+}
+
 }  // namespace
 
 std::vector<int32_t> OngoingMove::target() const {
@@ -94,11 +102,10 @@ Result<std::map<int32_t, BrokerState>> read_brokers(Session& session) {
   return out;
 }
 
-Result<OngoingMoves> read_moves(Session& session) {
+Result<OngoingMoves> read_moves(Session& session, int64_t timeout_ms) {
   wire::ListPartitionReassignmentsRequest request;
   request.topics.reset();  // all
-  TRY_ASSIGN(const auto answer,
-             session.call<wire::ListPartitionReassignmentsRequest>(Target::any(), std::move(request)));
+  TRY_ASSIGN(const auto answer, ask_within(session, request, timeout_ms));
   if (answer.error_code != 0) return told(answer.error_code, answer.error_message);
   OngoingMoves out;
   for (const auto& t : answer.topics) {
@@ -108,10 +115,10 @@ Result<OngoingMoves> read_moves(Session& session) {
   return out;
 }
 
-Result<QuorumState> read_quorum(Session& session) {
+Result<QuorumState> read_quorum(Session& session, int64_t timeout_ms) {
   wire::DescribeQuorumRequest request;
   request.topics.push_back({kMetadataTopic, {{0}}});
-  TRY_ASSIGN(const auto answer, session.call<wire::DescribeQuorumRequest>(Target::any(), std::move(request)));
+  TRY_ASSIGN(const auto answer, ask_within(session, request, timeout_ms));
   if (answer.error_code != 0) return told(answer.error_code, answer.error_message);
   if (answer.topics.empty() || answer.topics[0].partitions.empty())
     return Error(ErrorCode::corrupt, "the broker's response is empty");

@@ -66,8 +66,9 @@ struct QuorumState {
 Result<ClusterState> read_cluster(Session& session,
                                   std::optional<std::vector<std::string>> names = std::nullopt);
 Result<std::map<int32_t, BrokerState>> read_brokers(Session& session);
-Result<OngoingMoves> read_moves(Session& session);
-Result<QuorumState> read_quorum(Session& session);
+/// Only the controller answers these two. They wait for it for `timeout_ms`, if that is less than the session's timeout.
+Result<OngoingMoves> read_moves(Session& session, int64_t timeout_ms = INT64_MAX);
+Result<QuorumState> read_quorum(Session& session, int64_t timeout_ms = INT64_MAX);
 
 /// Whether the error is temporary, as during a change of controller, so that a retry may soon succeed.
 bool is_transient(ErrorCode code);

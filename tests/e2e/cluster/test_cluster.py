@@ -125,7 +125,7 @@ def test_three_combined_nodes(folder):
         "and topic describe"
     )
     # Other topics are refused, too, until the replicas of the last restart are back in sync.
-    refused = "refusing acks=all (fewer in-sync replicas than min.insync.replicas): strict\n"
+    refused = "Writes with acks=all are refused: strict\n"
     assert poll_until(lambda: refused in tool("cluster", "status"), 15, 0.5), f"and cluster status: {tool('cluster', 'status')}"
     with leader.connect() as c:
         assert c.produce("strict", batch([b"x"]))[0] == 19, "acks=all is refused"

@@ -118,7 +118,7 @@ def test_clock_jumps_ahead(folder, clock, nodes):
     assert "lagged" not in "".join(line for line in wrong.log().splitlines() if "compacted" in line)
     await_reason(wrong, "s ahead of")
     assert health(wrong)["status"] == "deletion_suspended" and "are suspended on this node" in wrong.log()
-    assert "broker 1 (its clock is not trusted, +69" in cluster.tool("cluster", "status")[1]
+    assert "Broker 1: deletion suspended\n  the clock of this node is 69" in cluster.tool("cluster", "status")[1]
 
     clock.set(0)
     assert_becomes(lambda: health(wrong)["status"], "ok", "the clock is trusted again")

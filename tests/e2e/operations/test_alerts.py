@@ -27,6 +27,7 @@ from lib.harness import Broker, assert_becomes, batch, eventually, poll_until
 from lib.mirrors import Mirror
 from lib.pipelines.connect import Connect, produce
 from lib.platform.sql_client import SqlServer, start_sql_platform
+from lib.protocol.share_member import Member
 from lib.services import Service, millrace, with_services
 from lib.targets.databases import LogicalPostgres
 from lib.tiering import TieredBroker
@@ -169,6 +170,14 @@ def object_store(job, broker):
         job.fires("MirrorFailing", "MirrorLag", once=source.kill)
 
 
+def other_problem(job, broker):
+    member = Member(broker, "jobs").prepare({"share.auto.offset.reset": "earliest"})
+    member.produce("jobs", batch([b"poison"]))
+    member.join()
+    reject = 3
+    job.fires("Problem", once=lambda: (member.take(), member.acknowledge((0, 0, reject))))
+
+
 def security(job, broker):
     job.fires("LoginsFailing", repeat=lambda: broker.tool("stranger", "topic", "list"))
     job.fires("RequestsDenied", repeat=lambda: broker.tool("guest", "topic", "create", "forbidden"))
@@ -270,6 +279,7 @@ def test_every_rule_fires(downloaded, own_network, folder, shim):
     storage(Job(prometheus, "millrace-faulty"), faulty)
     object_store(Job(prometheus, "millrace-stored"), stored)
     security(Job(prometheus, "millrace-secured"), secured)
+    other_problem(Job(prometheus, "millrace-connect"), with_worker)
     connectors(Job(prometheus, "millrace-connect"), with_worker)
     capture(Job(prometheus, "millrace-connect"), with_worker, folder)
     groups(Job(prometheus, "millrace"), cluster)

@@ -6,8 +6,10 @@
 #include <map>
 #include <set>
 
+#include "base/strings/text.h"
 #include "client/admin/config_codes.h"
 #include "client/admin/configs.h"
+#include "client/ask_each.h"
 #include "wire/messages/describe_configs.h"
 #include "wire/messages/incremental_alter_configs.h"
 
@@ -99,6 +101,29 @@ Status set_throttle(Session& session, const ClusterState& state, const std::vect
     alter_key(request, kBrokerResource, name, kFollowerRate, std::to_string(bytes_per_second));
   }
   return send_alter(session, request);
+}
+
+Result<std::optional<int64_t>> read_throttle(Session& session, const ClusterView& view) {
+  std::map<int32_t, wire::DescribeConfigsRequest> requests;
+  for (const auto& [id, broker] : view.brokers()) {
+    auto& resource = requests[id].resources.emplace_back();
+    resource.resource_type = kBrokerResource;
+    resource.resource_name = std::to_string(id);
+    resource.configuration_keys = {kLeaderRate, kFollowerRate};
+  }
+  TRY_ASSIGN(const auto responses, ask_each(session, std::move(requests)));
+  int64_t lowest = INT64_MAX;
+  for (const auto& [id, response] : responses) {
+    for (const auto& result : response.results) {
+      for (const auto& key : result.configs)
+        lowest = std::min(lowest, parse_integer<int64_t>(key.value.value_or(""), 1).value_or(INT64_MAX));
+    }
+  }
+  if (lowest == INT64_MAX) return std::optional<int64_t>();
+  std::vector<std::string> names;
+  for (const auto& [name, topic] : view.topics()) names.push_back(name);
+  TRY_ASSIGN(const std::set<std::string> throttled, throttled_topics(session, names));
+  return throttled.empty() ? std::nullopt : std::optional(lowest);
 }
 
 Status lift_throttle(Session& session, const std::vector<TopicPartition>& partitions, bool and_idle) {
