@@ -27,7 +27,14 @@ bool RecordQuery::matches(int32_t partition, const client::FetchedRecord& record
   }
   if (text_ && !has_text(record, text)) return false;
   if (!filter_) return true;
+  const bool may_be_encoded = may_name_schema(record);
+  if (may_be_encoded) text.take_problem();
   const Result<bool> result = filter_->matches(partition, record, text);
+  // The fields of such a record look like nulls, so neither answer would be true.
+  if (const std::string problem = may_be_encoded ? text.take_problem() : ""; !problem.empty()) {
+    note_failure("it could not be decoded (" + problem + ")");
+    return false;
+  }
   if (!result.ok()) note_failure(result.error().message);
   return result.ok() && *result;
 }

@@ -35,7 +35,7 @@ PartText RecordText::decode_and_mask(const client::FetchedRecord& record, serde:
     if (schema.ok()) {
       out = {PartText::Kind::decoded, buffers.decoded, *schema};
     } else if (schema.code() != ErrorCode::not_found) {
-      out.problem = buffers.problem = schema.error().message;
+      out.problem = buffers.problem = last_problem_ = schema.error().message;
     }
   }
   if (!mask_) return out;

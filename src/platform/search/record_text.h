@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <utility>
 
 #include "client/fetched_batch.h"
 #include "platform/registry/client/client.h"
@@ -50,6 +51,8 @@ class RecordText {
   }
   /// "null", "hidden", "avro", "protobuf", "json-schema", "json", "text" or "binary".
   std::string_view format_of(const PartText& part);
+  /// The last PartText::problem since the last call; empty if there was none.
+  std::string take_problem() { return std::exchange(last_problem_, {}); }
 
  private:
   struct Buffers {
@@ -74,6 +77,7 @@ class RecordText {
   const std::unique_ptr<serde::Decoder> json_;
   serde::Arena arena_;
   Buffers buffers_[2];
+  std::string last_problem_;
   std::optional<Error> registry_failure_;
   std::map<serde::SchemaTag, Result<registry::RegisteredSchema>> found_;
   std::map<std::pair<const registry::RegisteredSchema*, std::vector<int32_t>>,

@@ -345,7 +345,7 @@ Result<OffsetRanges> parse_ranges(std::string_view text, const client::TopicInfo
 Status check_topic_id(const client::TopicInfo& topic, std::string_view expected) {
   if (expected.empty() || expected == topic.id.to_string()) return {};
   return Error(ErrorCode::invalid_argument,
-               "The topic has been deleted and created again since these records were chosen.");
+               "The topic has been deleted and created again since it was chosen.");
 }
 
 Result<Scan::End> run_scan(blocking::Session& session, const Scan& scan) {
