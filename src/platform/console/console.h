@@ -1,6 +1,7 @@
 // What the routes of one cluster share.
 #pragma once
 
+#include "platform/console/attempts.h"
 #include "platform/console/single_sign_on.h"
 #include "platform/console/survey/surveyor.h"
 #include "platform/console/upstream.h"
@@ -16,6 +17,11 @@ struct ReplicaMoves {
   std::string report;                          ///< its progress, then its outcome
   std::shared_ptr<blocking::Session> session;  ///< of its user; cancelling it ends the thread
   std::unique_ptr<blocking::Thread> thread;
+
+  bool is_running() {
+    const std::lock_guard lock(mutex);
+    return running;
+  }
 };
 
 /// What the clusters of one console have in common.
@@ -40,6 +46,7 @@ struct Console {
   service::Callers<Visitor> visitors;
   Upstream registry, connect, sql;
   UserSlots streams{config.streams_max, 1};
+  Attempts attempts{root.mono_ms()};
   Surveyor surveyor;
   ReplicaMoves moves;
   std::optional<SingleSignOn> single_sign_on;

@@ -16,8 +16,9 @@ http::ClientConfig with_timeout(http::ClientConfig config, int64_t timeout_ms) {
 
 Error error_of_response(std::string_view title, const http::Response& response) {
   const Result<serde::Json> body = serde::parse_json(response.body);
-  std::string message = (body.ok() ? serde::string_member(*body, "message") : std::nullopt)
-                            .value_or(fmt::format("HTTP {} from {}.", response.status, title));
+  std::string message = fmt::format("HTTP {} from {}.", response.status, title);
+  for (const char* name : {"reason", "message"})  // /health has the first
+    message = (body.ok() ? serde::string_member(*body, name) : std::nullopt).value_or(message);
   if (response.status == 401)
     return {ErrorCode::permission_denied, fmt::format("Your login is not valid at {}.", title)};
   return {response.status == 403   ? ErrorCode::permission_denied

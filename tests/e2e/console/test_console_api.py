@@ -118,6 +118,19 @@ def test_the_command_line_stores_nothing_behind_a_rejected_record(site):
     assert [m.value().decode() for m in consume(site.servers, "narrow")] == values[:7000]
 
 
+def test_a_repeated_change_has_no_second_effect(site):
+    fill(site, "repeated", [])
+
+    def send(attempt, **more):
+        return site.post(
+            "/api/topics/repeated/records", {"records": [{"value": "x"}]}, headers=CHANGE | {"x-attempt": attempt} | more
+        )
+
+    assert [send(attempt)[1]["offset"] for attempt in "aab"] == [0, 0, 1]
+    assert send("older than the console", **{"x-attempt-age": "999999999"})[0] == 400
+    assert len(consume(site.servers, "repeated")) == 2
+
+
 def test_an_import_names_the_line_that_a_broker_rejects(site):
     site.api("POST", "topics/keyed", {"configs": {"cleanup.policy": "compact"}})
     records = [{"key": None if n == 37 else str(n), "value": "v"} for n in range(100)]
@@ -389,7 +402,7 @@ def test_many_partitions_large_records_and_many_headers(site):
 
 
 def test_read_only_mode_refuses_every_route_that_changes(site, folder):
-    harmless = r"/api/(session|sql|sql/check|acls/check|moves/preview|groups/x/preview|topics/x/\w+/preview|subjects/x/check)"
+    harmless = r"/api/(session|sql|sql/check|attempts/x/stop|plugins/check|acls/check|moves/preview|groups/x/preview|topics/x/\w+/preview|subjects/x/check)"
     settings = ["read.only=true", "path.prefix=/kafka", f"ksql.url={site.node.sql.url}"]
     with Service(folder, "console", site.servers, settings).start() as alone:
         paths = alone.http.get("/openapi.json")[1]["paths"]

@@ -169,7 +169,7 @@ def test_cancel_stops_an_import(open_tab, dev, in_folder):
     (in_folder / "lines").write_text("".join(json.dumps({"value": str(n)}) + "\n" for n in range(6000)))
     tab, held = open_tab(dev.console.url), []
     tab.go("/topics/cancelled")
-    tab.page.route("**/records", lambda route: held.append(route) if route.request.method == "POST" else route.continue_())
+    tab.page.route("**/records?*", lambda route: held.append(route) if route.request.method == "POST" else route.continue_())
     tab.press("Import")
     tab.page.get_by_label("File").set_input_files("lines")
     with tab.page.expect_request(lambda request: request.method == "POST"):
@@ -181,7 +181,7 @@ def test_cancel_stops_an_import(open_tab, dev, in_folder):
     assert len(held) == 1 and len(stored(dev, "cancelled")) == 5000
 
 
-def test_a_stopped_replay_continues_without_a_gap(open_tab, dev):
+def test_a_stopped_replay_continues_without_a_gap_or_a_repetition(open_tab, dev):
     count = 60_000
     assert millrace(dev, "produce", "many-letters", given="".join(f"{n}\n" for n in range(count)))[0] == 0
     fill(dev, "many-back", [], configs={"max.message.bytes": "300"})  # small batches make the replay slow
@@ -199,7 +199,7 @@ def test_a_stopped_replay_continues_without_a_gap(open_tab, dev):
     tab.page.get_by_role("button", name=re.compile(r"Send [\d,]+ records")).click()
     tab.sees(re.compile(r"^[\d,]+ records were sent.$"))
     values = [int(value) for _, value, _ in stored(dev, "many-back")]
-    assert set(values) == set(range(count)) and len(values) <= count + 10_000
+    assert values == list(range(count))
 
 
 def test_a_record_is_not_replayed_from_a_topic_that_was_created_again(open_tab, dev):
@@ -467,7 +467,8 @@ def test_moves(open_tab, folder, way):
         tab.go("/brokers?open=3")
         tab.form("Drain", "Start", {"Throttle": "100 MB"})
         assert_becomes(lambda: ([3] in placed() or any(len(r) > 1 for r in placed()), throttled()), (False, ""), "the drain", 60)
-        assert millrace(own, "cluster", "undrain", "3")[0] == 0
+        assert poll_until(lambda: not own.console.api("GET", "moves")["running"], 30)
+        tab.form("Undrain", "Undrain")
         tab.form("Rebalance", "Start")
         assert_becomes(lambda: sorted(placed()), [[1], [1], [2], [2], [3], [3]], "the replicas", 60)
 
@@ -490,12 +491,14 @@ def test_users_and_their_rights(open_tab, in_folder, way):
             return {" ".join(row[m] for m in members) for row in admin.api("GET", "acls?q=bob")["rows"]}
 
         tab.go("/access?q=bob")
-        tab.form("Add an ACL", "Add", {"User": "bob", "From the address": "127.0.0.2", "Name": "pay", "Effect": "DENY"})
+        tab.form(
+            "Add an ACL", "Add", {"User": "bob", "From the address": "127.0.0.2", "Name": "pay", "Effect": "DENY", CONFIRM: "bob"}
+        )
         assert_becomes(rights, {"DENY READ TOPIC LITERAL pay 127.0.0.2"}, "the ACL")
         tab.form("Remove", "Remove", {CONFIRM: "User:bob"})
-        tab.form("Add a producer or consumer", "Add", {"User": "bob", "Topic": "in", "Group": "g"})
+        tab.form("Add a producer or consumer", "Add", {"User": "bob", "Topic": "in", "Group": "g", CONFIRM: "bob"})
         producer = {"User": "bob", "Role": "producer", "Topic": "out-", "Transactional id": "t-", "The names are": "PREFIXED"}
-        tab.form("Add a producer or consumer", "Add", producer)
+        tab.form("Add a producer or consumer", "Add", producer | {CONFIRM: "bob"})
         entries = ["READ TOPIC LITERAL in", "READ GROUP LITERAL g", "WRITE TOPIC PREFIXED out-", "CREATE TOPIC PREFIXED out-"]
         assert_becomes(rights, {f"ALLOW {entry} *" for entry in [*entries, "WRITE TRANSACTIONAL_ID PREFIXED t-"]}, "the ACLs")
 
@@ -508,15 +511,18 @@ def test_a_topic_is_branched_and_restored(open_tab, way, folder):
         for topic in "t", "people":
             console.api("POST", f"topics/{topic}", {})
         values = write(servers, "t", 3)
-        assert millrace(node, "backup", "now")[0] == 0
         tab = open_tab(console.url, shell=command_environment(node) if way == "command" else None)
         tab.refusals_expected = True
+        tab.go("/backups", "Last point")
+        tab.form("Back up now", "Back up")
         tab.go("/topics/t", "In the object store")
         tab.form("Branch", "Branch", {"New topic": "b"})
         assert read(servers, "b") == values
         console.api("DELETE", "topics/t")
-        tab.go("/topics")
-        tab.form("Restore a topic", "Restore", {"Topic": "t"})
+        tab.go("/backups")
+        tab.form("Restore", "Restore")
+        if tab.shell is None:
+            tab.sees("Restored t from the point of")
         assert read(servers, "t") == values
         for verb in "branch", "restore":
             assert "a copy would show them" in console.api("POST", f"topics/people/{verb}", {"as": "bare"}, 403)["message"]

@@ -35,6 +35,7 @@ VIEWS = {
     "/brokers?tab=moves": "No replica is being moved",
     "/brokers?tab=transactions": "No hanging transactions",
     "/brokers?tab=config": "listeners",
+    "/backups": "Backups",
     "/mirrors": "There are no mirrors",
     "/schemas": "ratings-value",
     "/schemas/ratings-value": "fields",
@@ -99,7 +100,7 @@ def test_from_a_new_topic_to_its_search_its_query_and_its_live_view(tab, dev):
     tab.page.get_by_label("Text to find").fill('<B>BOLD</B> & <i>more"')
     tab.press("Search")
     tab.sees("2 records · 4 read")
-    tab.page.get_by_label("Kind of search").select_option("sql")
+    tab.page.get_by_label("Text to find").clear()
     tab.page.get_by_label("Filter").fill("price > 4")
     tab.press("Search")
     tab.sees("2 records · 4 read")

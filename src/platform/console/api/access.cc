@@ -56,7 +56,10 @@ Answer list_acls(const Call& call) {
         {{"total", 0}, {"offset", 0}, {"rows", Json::array()}, {"disabled", message_of(acls.error())}});
   if (!acls.ok()) return acls.error();
   std::map<std::string, const Acl*> by_text;
-  for (const Acl& acl : *acls) by_text[acl.principal + ' ' + to_string(acl)] = &acl;
+  const std::string principal = call.query("principal");
+  for (const Acl& acl : *acls) {
+    if (principal.empty() || acl.principal == principal) by_text[acl.principal + ' ' + to_string(acl)] = &acl;
+  }
   Listing listing(call);
   for (const auto& [text, acl] : by_text) listing.offer(text);
   return json_answer(
@@ -133,6 +136,9 @@ Answer check_access(const Call& call) {
 
 Answer list_users(const Call& call) {
   TRY_ASSIGN(const client::ScramUsers users, client::describe_users(call.session()));
+  // In a cluster without passwords, no name is more suspicious than another.
+  if (const auto name = call.request.query("knows"))
+    return json_answer(users.empty() || users.contains(std::string(*name)));
   Listing listing(call);
   for (const auto& [name, mechanisms] : users) listing.offer(name);
   return json_answer(listing.page([&](const std::string& name, Json& row) {
@@ -141,12 +147,14 @@ Answer list_users(const Call& call) {
   }));
 }
 
-/// POST refuses a name that exists.
+/// POST refuses a name that exists, and PUT one that does not.
 Answer store_user(const Call& call) {
-  if (call.request.method == "POST") {
-    TRY_ASSIGN(const client::ScramUsers users, client::describe_users(call.session()));
-    if (users.contains(call.name())) return bad_request("This user exists already.");
-  }
+  const bool is_new = call.request.method == "POST";
+  TRY_ASSIGN(const client::ScramUsers users, client::describe_users(call.session()));
+  if (users.contains(call.name()) == is_new)
+    return is_new ? bad_request("This user exists already.")
+                  : changed_since_preview("the user has been deleted");
+  if (is_new && trim(call.name()) != call.name()) return bad_request("The name begins or ends with a space.");
   if (call.text("password").empty()) return bad_request("The password is empty.");
   TRY(client::store_password(call.session(), call.name(), call.text("password"), [](size_t size) {
     Bytes salt(size);

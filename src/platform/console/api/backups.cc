@@ -1,5 +1,10 @@
-// What a topic has in the object store; branches; and the restore of a topic.
+// Restore points, what a topic has in the object store, branches, and the restore of a topic.
+#include <fmt/core.h>
+
+#include <ranges>
+
 #include "client/admin/backup.h"
+#include "client/admin/cluster_health.h"
 #include "client/admin/tier_status.h"
 #include "client/admin/topics.h"
 #include "platform/console/api/call.h"
@@ -10,18 +15,47 @@ namespace {
 
 constexpr int32_t kCopyWaitMs = 20'000;
 
-// Brokers without a store, and users without Describe on the cluster, get an empty list.
-Answer list_points(const Call& call) {
-  Json times = Json::array();
+/// A store that hangs shows only as a timeout here, but the brokers know more.
+Result<wire::BackupResponse> ask_and_explain(const Call& call, BackupAction action,
+                                             wire::BackupRequest request) {
+  Result<wire::BackupResponse> response =
+      client::ask_backup(call.session(), action, std::move(request), kCopyWaitMs);
+  if (response.ok() || !client::is_transient(response.code())) return response;
+  TRY_ASSIGN(const client::ClusterState state, client::read_cluster(call.session()));
+  TRY_ASSIGN(const client::ClusterHealth health, client::check_cluster(call.session(), state));
+  const auto store = std::ranges::find(health.problems, "tiering_failing", &client::Problem::kind);
+  const std::string cause = store == health.problems.end() ? response.error().message : store->why;
+  return Error(response.code(),
+               fmt::format("The brokers could not finish this with the object store: {}.", cause));
+}
+
+Answer get_backups(const Call& call) {
   const auto listed = client::ask_backup(call.session(), BackupAction::list, {}, 0);
-  for (size_t i = listed ? listed->points.size() : 0; i > 0; --i)
-    times.push_back(listed->points[i - 1].time_ms);
-  return json_answer({{"points", std::move(times)}});
+  if (listed.code() == ErrorCode::unsupported_version)
+    return json_answer({{"disabled", "These brokers are not Millrace's, so they make no restore points."}});
+  if (listed.code() == ErrorCode::invalid_config) return json_answer({{"disabled", listed.error().message}});
+  TRY(listed);
+  Json times = Json::array();
+  for (const auto& point : std::views::reverse(listed->points)) times.push_back(point.time_ms);
+  return json_answer({{"points", std::move(times)},
+                      {"now_ms", call.session().wall_ms()},
+                      {"problem", listed->error_message.value_or("")}});
+}
+
+Json point_of(const wire::BackupResponse& response) {
+  return {{"time_ms", response.points.empty() ? Json() : Json(response.points.front().time_ms)},
+          {"warning", response.error_message.value_or("")}};
+}
+
+Answer make_point(const Call& call) {
+  TRY_ASSIGN(const wire::BackupResponse made, ask_and_explain(call, BackupAction::make_point, {}));
+  return json_answer(point_of(made));
 }
 
 Answer get_store_status(const Call& call) {
   TRY_ASSIGN(const client::TopicInfo topic, call.topic());
   const auto topics = client::read_tier_status(call.session());
+  if (!topics && topics.code() != ErrorCode::unsupported_version) return topics.error();
   if (!topics || !topics->contains(topic.name))
     return json_answer({{"remote_bytes", nullptr}, {"problem", ""}});
   const client::TierSums& sums = topics->at(topic.name);
@@ -39,16 +73,17 @@ Answer copy_topic(const Call& call, BackupAction action) {
   if (is_hidden && request.new_topic != request.topic)
     return Error(ErrorCode::permission_denied,
                  "The console hides parts of this topic's records, and a copy would show them.");
-  TRY(client::ask_backup(call.session(), action, request, kCopyWaitMs));
+  TRY_ASSIGN(const wire::BackupResponse response, ask_and_explain(call, action, request));
   (void)client::await_topic(call.session(),
                             request.new_topic);  // it exists, also if not every broker knows it yet
-  return json_answer();
+  return json_answer(point_of(response));
 }
 
 }  // namespace
 
 void add_backup_routes(Routes& routes) {
-  routes.add("GET", "/restore-points", "The times of the restore points, the newest first", list_points);
+  routes.add("GET", "/backups", "The times of the restore points, the newest first", get_backups);
+  routes.add("POST", "/backups", "Make a restore point", make_point);
   routes.add("GET", "/topics/{name}/store", "The size of a topic in the object store", get_store_status);
   routes.add("POST", "/topics/{name}/branch", "Branch a topic",
              [](const Call& call) { return copy_topic(call, BackupAction::branch); });

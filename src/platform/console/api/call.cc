@@ -4,6 +4,7 @@
 
 #include "base/strings/json_string.h"
 #include "base/strings/text.h"
+#include "platform/search/scan.h"
 
 namespace millrace::console {
 namespace {
@@ -24,6 +25,8 @@ int status_of(ErrorCode code) {
     case ErrorCode::unknown_topic_or_partition:
     case ErrorCode::group_id_not_found:
       return 404;
+    case ErrorCode::already_exists:
+      return 409;
     case ErrorCode::limit_exceeded:
       return 429;
     case ErrorCode::io_error:
@@ -100,7 +103,10 @@ Result<int64_t> Call::number(std::string_view key, std::optional<int64_t> otherw
 
 Result<client::TopicInfo> Call::topic() const {
   TRY_ASSIGN(const client::ClusterView view, session().metadata(std::vector{name()}));
-  if (const client::TopicInfo* found = view.topic(name())) return *found;
+  if (const client::TopicInfo* found = view.topic(name())) {
+    TRY(search::check_topic_id(*found, query("topic_id")));
+    return *found;
+  }
   if (view.topic_error(name()) == ErrorCode::topic_authorization_failed) return view.topic_error(name());
   return Error(ErrorCode::unknown_topic_or_partition, fmt::format("There is no topic '{}'.", name()));
 }
@@ -111,7 +117,7 @@ std::shared_ptr<const Survey> Call::survey() const {
 }
 
 Stream::Stream(const http::ExchangePtr& exchange) : exchange_(exchange) {
-  exchange->on_close([closed = closed_] { *closed = true; });
+  exchange->on_close([flag = stopped] { *flag = true; });
 }
 
 bool Stream::write(std::string piece) {
@@ -138,9 +144,16 @@ void Routes::add(std::string_view method, std::string_view path, std::string_vie
   const auto run = [&shared = console, changes, handler = std::move(handler)](const http::Request& request) {
     const Result<Call> call = make_call(shared, request);
     if (!call.ok()) return refusal_of(call.error());
-    Answer answer = handler(*call);
-    if (changes) note_change(*call, answer.code());
-    return answer.ok() ? std::move(*answer) : refusal_of(answer.error());
+    const auto respond = [&] {
+      Answer answer = handler(*call);
+      if (changes) note_change(*call, answer.code());
+      return answer.ok() ? std::move(*answer) : refusal_of(answer.error());
+    };
+    if (!changes) return respond();
+    const auto attempt = shared.attempts.begin(request, shared.root.mono_ms(), nullptr);
+    if (!attempt.ok()) return refusal_of(attempt.error());
+    if (!(*attempt)->response) (*attempt)->response = respond();
+    return *(*attempt)->response;
   };
   add({.method = std::string(method),
        .path = std::string(path),
@@ -154,6 +167,7 @@ void Routes::add_stream(std::string_view method, std::string_view path, std::str
   const auto run = [&shared = console, handler, effect](Stream& stream,
                                                         const http::Request& request) -> Status {
     TRY_ASSIGN(const Call call, make_call(shared, request));
+    TRY_ASSIGN(stream.attempt, shared.attempts.begin(request, shared.root.mono_ms(), stream.stopped));
     const std::shared_ptr<void> slot = shared.streams.take(call.credentials().user);
     if (!slot)
       return Error(ErrorCode::limit_exceeded,
@@ -185,6 +199,11 @@ http::Response json_answer(const Json& json) {
 
 Error bad_request(std::string message) {
   return {ErrorCode::invalid_argument, std::move(message)};
+}
+
+Error changed_since_preview(std::string_view what) {
+  return bad_request(
+      fmt::format("Nothing was done, because {} since the form showed it. Check it again.", what));
 }
 
 Json json_of(const History::Series& series) {

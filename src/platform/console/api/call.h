@@ -39,7 +39,8 @@ struct Call {
   Result<int64_t> number(std::string_view key, std::optional<int64_t> otherwise, int64_t min = 0,
                          int64_t max = INT32_MAX) const;
 
-  /// The topic of name(), as the brokers describe it now. Errors: unknown_topic_or_partition, authorization.
+  /// The topic of name(), as the brokers describe it now. If the query has the `topic_id` that the page has seen, it must
+  /// still be that topic. Errors: unknown_topic_or_partition, invalid_argument, authorization.
   Result<client::TopicInfo> topic() const;
   /// The latest survey. Keeps the surveys going.
   std::shared_ptr<const Survey> survey() const;
@@ -56,13 +57,14 @@ class Stream {
   /// Waits while the browser is behind. False if it has gone.
   bool write(std::string piece);
   bool write_line(const Json& json) { return write(serde::dump_json(json) + '\n'); }
-  /// Becomes true when the browser has gone.
-  const std::atomic<bool>& closed() const { return *closed_; }
+  /// Becomes true when the browser has gone, or the user has pressed Stop.
+  const std::shared_ptr<std::atomic<bool>> stopped = std::make_shared<std::atomic<bool>>(false);
+  /// A handler that changes something notes its progress here, and continues from what it finds.
+  std::shared_ptr<Attempt> attempt;
   bool has_begun() const { return begun_; }
 
  private:
   const http::ExchangePtr exchange_;
-  const std::shared_ptr<std::atomic<bool>> closed_ = std::make_shared<std::atomic<bool>>(false);
   bool begun_ = false;
 };
 
@@ -97,6 +99,7 @@ void add_record_routes(Routes& routes);
 void add_produce_routes(Routes& routes);
 void add_group_routes(Routes& routes);
 void add_broker_routes(Routes& routes);
+void add_move_routes(Routes& routes);
 void add_access_routes(Routes& routes);
 void add_schema_routes(Routes& routes);
 void add_connector_routes(Routes& routes);
@@ -110,10 +113,23 @@ http::Response json_answer(const Json& json = Json::object());
 /// Says what is wrong in a sentence, also for a broker's error that has only a code.
 std::string message_of(const Error& error);
 Error bad_request(std::string message);
+/// The refusal of a change whose form showed something that is no longer so.
+Error changed_since_preview(std::string_view what);
 Json json_of(const History::Series& series);
 template <class T>
 Json or_null(const std::optional<T>& value) {
   return value ? Json(*value) : Json();
+}
+/// The first items of a list that can be long.
+template <class Items>
+Json first_of(const Items& items) {
+  constexpr size_t kListedMax = 500;
+  Json out = Json::array();
+  for (const auto& item : items) {
+    if (out.size() == kListedMax) break;
+    out.push_back(item);
+  }
+  return out;
 }
 /// Null for -1.
 inline Json if_known(int64_t number) {

@@ -38,6 +38,13 @@ Result<client::ConfigChanges> changes_in_body(const Call& call) {
 
 Answer write_configs(const Call& call, const client::ConfigResource& resource) {
   TRY_ASSIGN(const client::ConfigChanges changes, changes_in_body(call));
+  if (const Json& seen = member(call.body, "seen"); !seen.empty()) {
+    TRY_ASSIGN(const auto described, client::describe_configs(call.session(), resource));
+    for (const auto& key : described.configs) {
+      if (seen.contains(key.name) && !key.is_sensitive && member(seen, key.name) != or_null(key.value))
+        return changed_since_preview(key.name + " has changed");
+    }
+  }
   TRY(client::change_configs(call.session(), resource, changes));
   return json_answer();
 }

@@ -2,6 +2,8 @@
 // passed on as they come.
 #include <fmt/core.h>
 
+#include "base/strings/text.h"
+#include "client/admin/group_changes.h"
 #include "platform/console/api/connect_secrets.h"
 
 namespace millrace::console {
@@ -26,22 +28,37 @@ Result<std::string> connector_path(const Call& call) {
   return "/connectors/" + name;
 }
 
-Json topics_of(const Call& call, const std::string& name) {
+/// Those that the connector has used, and those that a sink is going to read.
+std::set<std::string> topics_of(const Call& call, const std::string& name, const Json& settings) {
   const auto segment = path_segment(name);
   const Result<Json> used =
       segment.ok() ? from_connect(call, "/connectors/" + *segment + "/topics") : segment.error();
-  const Json topics = used.ok() ? member(member(*used, name), "topics") : Json();
-  return topics.is_array() ? topics : Json::array();
+  std::set<std::string> topics;
+  for (const Json& topic : used.ok() ? member(member(*used, name), "topics") : Json()) {
+    if (topic.is_string()) topics.insert(topic.get<std::string>());
+  }
+  const std::string listed = serde::text_member(settings, "topics");
+  for (const std::string_view topic : split_list(listed)) topics.emplace(topic);
+  return topics;
 }
 
-/// The keys that differ are data of the tables, which not every visitor may see.
 Json verification_of(const Json& report) {
   if (!report.is_object()) return {};
+  const Json& keys = member(report, "keys");
   return {{"state", member(report, "state")},
           {"time_ms", member(report, "updated_ms")},
-          {"equal", member(member(report, "keys"), "equal")},
-          {"different", member(member(report, "keys"), "different")},
+          {"equal", member(keys, "equal")},
+          {"different", member(keys, "different")},
+          {"repaired", member(report, "repair") == true ? member(keys, "repaired") : Json()},
           {"error", member(report, "error")}};
+}
+
+/// The keys that differ, and the notes about them, are data of the topics.
+bool may_see_records(const Call& call, const std::set<std::string>& topics) {
+  if (topics.empty()) return !call.visitor->restricted() && call.console.config.masks.empty();
+  return std::ranges::all_of(topics, [&](const std::string& topic) {
+    return !call.console.config.masks.of(topic) && call.visitor->check(security::Operation::read, topic).ok();
+  });
 }
 
 /// Without the settings that can hold a secret. The texts of errors can still have one.
@@ -100,7 +117,9 @@ Answer list_connectors(const Call& call) {
   for (auto& [name, summary] : summaries) {
     summary["name"] = name;
     const bool with_topics = call.request.flag("topics") && rows.size() < kConnectorsWithTopicsMax;
-    summary["topics"] = with_topics ? topics_of(call, name) : Json::array();
+    summary["topics"] = with_topics
+                            ? Json(topics_of(call, name, member(member(member(all, name), "info"), "config")))
+                            : Json::array();
     rows.push_back(std::move(summary));
   }
   return json_answer(rows);
@@ -117,7 +136,11 @@ Answer get_connector(const Call& call) {
   const Result<Json> report = from_connect(call, path + "/verification");
   Json out = summary_of(status, settings, report.ok() ? *report : Json());
   change_error_texts(out, [&](std::string text) { return secrets.cleaned(std::move(text)); });
-  out.update({{"topics", topics_of(call, call.name())}, {"config", secrets.shown(settings)}});
+  const std::set<std::string> topics = topics_of(call, call.name(), settings);
+  if (report.ok() && may_see_records(call, topics))
+    out["verification"].update(
+        {{"differences", member(*report, "differences")}, {"notes", member(*report, "notes")}});
+  out.update({{"topics", topics}, {"config", secrets.shown(settings)}});
   return json_answer(out);
 }
 
@@ -147,6 +170,16 @@ Result<Json> submitted_settings(const Call& call) {
   if (!found.ok() && found.code() != ErrorCode::not_found) return found.error();
   const Json stored = found.ok() ? *found : Json::object();
   TRY_ASSIGN(const SecretSettings secrets, SecretSettings::of(call, stored));
+  if (call.request.method == "PUT") {
+    if (!found.ok()) return changed_since_preview("the connector has been deleted");
+    for (const Json shown = secrets.shown(stored), &seen = member(call.body, "seen");
+         const Json* side : {&shown, &seen}) {
+      for (const auto& setting : side->items()) {
+        if (!seen.is_null() && member(shown, setting.key()) != member(seen, setting.key()))
+          return changed_since_preview(setting.key() + " has changed");
+      }
+    }
+  }
   bool keeps_secret = false;
   for (auto& setting : settings.items()) {
     if (!setting.value().is_string())
@@ -220,6 +253,48 @@ auto command_connector(const char* method, const char* rest_of_path) {
   };
 }
 
+/// The settings of the body that have no secret, and can therefore stand in a command.
+Answer list_public_settings(const Call& call) {
+  const Json& settings = member(call.body, "config");
+  TRY_ASSIGN(const SecretSettings secrets, SecretSettings::of(call, settings));
+  Json out = Json::object();
+  for (const Json shown = secrets.shown(settings); const auto& setting : shown.items()) {
+    if (!setting.value().get<std::string>().contains(connect::kHidden)) out[setting.key()] = setting.value();
+  }
+  return json_answer(out);
+}
+
+/// Most connectors that cannot be verified fail at once. That is a refusal, and no result to keep.
+Answer verify_connector(const Call& call) {
+  constexpr int64_t kEarlyMs = 2'000, kLookEveryMs = 100;
+  TRY(command_connector("POST", "/verification")(call));
+  TRY_ASSIGN(const std::string path, connector_path(call));
+  for (const int64_t until_ms = call.session().mono_ms() + kEarlyMs; call.session().mono_ms() < until_ms;) {
+    TRY_ASSIGN(const Json report, from_connect(call, path + "/verification"));
+    if (member(report, "state") == "FAILED") {
+      TRY(to_connect(call, "DELETE", path + "/verification"));
+      return bad_request("The verification has failed: " + serde::text_member(report, "error"));
+    }
+    if (member(report, "state") != "RUNNING") break;
+    TRY(call.session().pause(kLookEveryMs));
+  }
+  return json_answer();
+}
+
+/// A sink with an offset outside its partition would fall back on auto.offset.reset.
+Answer change_connector_offsets(const Call& call) {
+  std::map<client::TopicPartition, int64_t> offsets;
+  for (const Json& entry : member(call.body, "offsets")) {
+    const Json& where = member(entry, "partition");
+    const auto partition = serde::integer_member(where, "kafka_partition");
+    const auto offset = serde::integer_member(member(entry, "offset"), "kafka_offset");
+    if (partition && offset)
+      offsets[{serde::text_member(where, "kafka_topic"), static_cast<int32_t>(*partition)}] = *offset;
+  }
+  if (!offsets.empty()) TRY(client::check_offsets_in_range(call.session(), offsets));
+  return command_connector("PATCH", "/offsets")(call);
+}
+
 Answer get_connector_offsets(const Call& call) {
   TRY_ASSIGN(const std::string path, connector_path(call));
   TRY_ASSIGN(const Json settings, from_connect(call, path + "/config"));
@@ -249,6 +324,7 @@ Answer get_plugin(const Call& call) {
 void add_connector_routes(Routes& routes) {
   routes.add("GET", "/plugins", "List the kinds of connectors", list_plugins);
   routes.add("GET", "/plugins/{name}", "The keys of a kind", get_plugin);
+  routes.add("POST", "/plugins/check", "Which settings have no secret", list_public_settings, Effect::none);
   routes.add("GET", "/connectors", "List the connectors", list_connectors);
   routes.add("GET", "/connectors/{name}", "A connector with its tasks, and its settings without secrets",
              get_connector);
@@ -263,11 +339,13 @@ void add_connector_routes(Routes& routes) {
   routes.add("POST", "/connectors/{name}/resume", "Resume a connector", command_connector("PUT", "/resume"));
   routes.add("POST", "/connectors/{name}/stop", "Stop a connector", command_connector("PUT", "/stop"));
   routes.add("PATCH", "/connectors/{name}/offsets", "Change offsets of a stopped connector",
-             command_connector("PATCH", "/offsets"));
+             change_connector_offsets);
   routes.add("DELETE", "/connectors/{name}/offsets", "Delete all offsets of a stopped connector",
              command_connector("DELETE", "/offsets"));
   routes.add("POST", "/connectors/{name}/verification", "Compare a connector's tables and topics",
-             command_connector("POST", "/verification"));
+             verify_connector);
+  routes.add("DELETE", "/connectors/{name}/verification", "Cancel a verification, or forget its result",
+             command_connector("DELETE", "/verification"));
   routes.add("POST", "/connectors/{name}/restart", "Restart a connector and its tasks",
              command_connector("POST", "/restart?includeTasks=true"));
 }

@@ -1,4 +1,6 @@
 // Groups of all types: their lag with its reasons, resets and deletion.
+#include <fmt/core.h>
+
 #include "client/admin/group_changes.h"
 #include "platform/blocking/consumer.h"
 #include "platform/console/api/call.h"
@@ -34,13 +36,14 @@ Answer list_groups(const Call& call) {
     return visible;
   };
   Listing listing(call);
-  int64_t active = 0, behind = 0;
+  int64_t active = 0, behind = 0, unmeasured = 0;
   Json growing = Json::array();
   for (const auto& [name, entry] : list.groups) {
     const Survey::Group figures = figures_of(name);
     if (!topic.empty() && figures.inputs.empty()) continue;
     active += entry.state != "Empty";
     behind += figures.lag() > 0;
+    unmeasured += !figures.inputs.empty() && !figures.lag();
     if (figures.lag() > 0 && growing.size() < kGrowingMax && has_growing_lag(call, name))
       growing.push_back({{"name", name}, {"lag", *figures.lag()}, {"members", or_null(figures.members)}});
     std::optional<double> rank = 0;
@@ -56,7 +59,7 @@ Answer list_groups(const Call& call) {
     for (const auto& [input, at] : figures.inputs) {
       if (inputs.size() == kInputsMax) break;
       const auto rate = call.visitor->history.rate({History::Key::Kind::consumed, name, input});
-      inputs.push_back({{"topic", input}, {"lag", at.lag}, {"rate", or_null(rate)}});
+      inputs.push_back({{"topic", input}, {"lag", or_null(at.lag)}, {"rate", or_null(rate)}});
     }
     row.update({{"type", entry.type},
                 {"protocol", entry.protocol_type},
@@ -70,6 +73,7 @@ Answer list_groups(const Call& call) {
   out.update({{"groups", list.groups.size()},
               {"active", active},
               {"behind", behind},
+              {"unmeasured", unmeasured},
               {"growing", std::move(growing)},
               {"growth_ms", call.console.config.lag_growth_ms},
               {"watched_ms", call.visitor->history.watched_ms()},
@@ -183,15 +187,20 @@ Answer preview_reset(const Call& call) {
   return json_answer(rows);
 }
 
-/// Takes the rows of a preview, so that the user gets exactly what was shown.
+/// Takes the rows of a preview, so that the user gets exactly what was shown, or a refusal.
 Answer set_offsets(const Call& call) {
+  TRY_ASSIGN(const client::GroupOffsets committed, client::committed_of(call.session(), call.name()));
   std::map<client::TopicPartition, int64_t> offsets;
   for (const Json& row : member(call.body, "offsets")) {
     const int64_t partition = serde::integer_member(row, "partition").value_or(-1);
     const int64_t offset = serde::integer_member(row, "to").value_or(-1);
     if (partition < 0 || partition > INT32_MAX || offset < 0)
       return bad_request("A row needs a partition and an offset.");
-    offsets[{serde::text_member(row, "topic"), static_cast<int32_t>(partition)}] = offset;
+    const client::TopicPartition where{serde::text_member(row, "topic"), static_cast<int32_t>(partition)};
+    const auto now = committed.find(where);
+    if (serde::integer_member(row, "from").value_or(-1) != (now == committed.end() ? -1 : now->second.offset))
+      return changed_since_preview(fmt::format("the group's offset in {} has changed", to_string(where)));
+    offsets[where] = offset;
   }
   TRY(client::check_offsets_in_range(call.session(), offsets));
   TRY(client::status_of_commit(client::set_group_offsets(call.session(), call.name(), offsets)));

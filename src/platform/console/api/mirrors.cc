@@ -7,16 +7,19 @@
 namespace millrace::console {
 namespace {
 
-Json json_of_mirrored(const wire::MirrorResponse::TopicStatus& topic) {
+/// The end of the source is known only while the mirror reaches it.
+Json json_of_mirrored(const wire::MirrorResponse::TopicStatus& topic, bool is_connected) {
   const auto phase = static_cast<MirrorPhase>(topic.phase);
   const client::MirrorLag lag(topic);
   const bool copies = copies_records(phase);
-  return {{"name", topic.name},
-          {"state", name_of(phase)},
-          {"partitions", topic.partitions.size()},
-          {"lag", if_known(copies && lag.unknown == 0 ? lag.records : -1)},
-          {"lag_ms", if_known(copies ? lag.ms : -1)},
-          {"problem", copies ? lag.problem : topic.problem}};
+  return {
+      {"name", topic.name},
+      {"state", name_of(phase)},
+      {"ended", has_ended(phase)},
+      {"partitions", topic.partitions.size()},
+      {"lag", if_known(copies && is_connected && lag.problem.empty() && lag.unknown == 0 ? lag.records : -1)},
+      {"lag_ms", if_known(copies ? lag.ms : -1)},
+      {"problem", copies ? lag.problem : topic.problem}};
 }
 
 // Brokers other than Millrace have no mirrors.
@@ -27,7 +30,7 @@ Answer list_mirrors(const Call& call) {
   TRY(status);
   for (const auto& mirror : status->mirrors) {
     Json topics = Json::array();
-    for (const auto& topic : mirror.topics) topics.push_back(json_of_mirrored(topic));
+    for (const auto& topic : mirror.topics) topics.push_back(json_of_mirrored(topic, mirror.problem.empty()));
     mirrors.push_back({{"name", mirror.name},
                        {"source", mirror.source},
                        {"state", name_of(static_cast<MirrorPhase>(mirror.phase))},

@@ -113,17 +113,26 @@ Status replay_records(const Call& call, Stream& stream) {
   if (ConnectTopics(call).contains(call.name()))
     return Error(ErrorCode::permission_denied,
                  "This topic has secrets of connectors, so it cannot be replayed.");
+  const Json earlier = stream.attempt->progress;
+  if (!earlier.is_null()) {
+    TRY_ASSIGN(const client::TopicInfo topic, call.topic());
+    const std::string left = serde::text_member(earlier, "left");
+    TRY_ASSIGN(chosen.scan.ranges, left.empty() ? search::OffsetRanges() : search::parse_ranges(left, topic));
+  }
   search::ReplayReport report{.left = chosen.scan.ranges};
   const auto write_report = [&] {
-    Json line = chosen.remarks();
-    line.update({{"by_topic", report.by_topic}, {"left", search::format_ranges(report.left)}});
-    return stream.write_line(line);
+    std::map<std::string, int64_t> by_topic = report.by_topic;
+    for (const auto& sent : member(earlier, "by_topic").items())
+      by_topic[sent.key()] += sent.value().get<int64_t>();
+    Json& line = stream.attempt->progress = chosen.remarks();
+    line.update({{"by_topic", by_topic}, {"left", search::format_ranges(report.left)}});
+    return stream.write_line(line) && !*stream.stopped;
   };
   write_report();
   const Status done = Work(call.session(), chosen.scan, options, report, write_report);
   write_report();
-  TRY(done);
-  stream.write_line({{"end", "finished"}});
+  if (done.code() != ErrorCode::cancelled || !*stream.stopped) TRY(done);
+  stream.write_line({{"end", done.ok() ? "finished" : "stopped"}});
   return {};
 }
 

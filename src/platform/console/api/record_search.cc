@@ -33,7 +33,6 @@ Status RecordSearch::prepare() {
           .matches = [this](int32_t partition, const client::FetchedRecord& record) {
             return query_.matches(partition, record, text);
           }};
-  TRY(search::check_topic_id(topic, call_.query("topic_id")));
   scan.topic_id = topic.id;
   scan.rules_out = [this](ByteView records) { return query_.rules_out(records, text); };
   TRY(find_ranges(topic));
@@ -92,14 +91,10 @@ Status RecordSearch::find_ranges(const client::TopicInfo& topic) {
     search::OffsetRange range{starts[i], std::max(starts[i], ends[i])};
     if (scan.order == Scan::Order::as_they_arrive) {
       range.begin = range.end;
-    } else if (offset || time_ms) {
-      const int64_t wanted = offset ? *offset + inclusive : at_time[i];
-      const int64_t start = std::clamp(wanted, range.begin, range.end);
-      if (newest_first) {
-        range.end = start;
-      } else {
-        range.begin = start;
-      }
+    } else {
+      int64_t& start = newest_first ? range.end : range.begin;
+      if (offset) start = int64_t{std::clamp(*offset + inclusive, range.begin, range.end)};
+      if (time_ms) start = int64_t{std::clamp(at_time[i], range.begin, range.end)};
     }
     if (range.begin < range.end || scan.order == Scan::Order::as_they_arrive) scan.ranges[partition] = range;
   }

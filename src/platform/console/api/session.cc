@@ -87,6 +87,13 @@ void add_session_routes(Routes& routes) {
   // Open, because a logout must work while no broker can check the login.
   routes.add(
       {.method = "DELETE", .path = "/session", .summary = "Log out", .blocking = log_out, .open = true});
+  routes.add({.method = "POST",
+              .path = "/attempts/{id}/stop",
+              .summary = "Stop a script or a replay",
+              .immediate = [&console](const http::Request& request) {
+                console.attempts.stop(request, request.param("id"), console.root.mono_ms());
+                return json_answer();
+              }});
   if (!console.single_sign_on) return;
   SingleSignOn* const single_sign_on = &*console.single_sign_on;
   routes.add({.method = "GET",

@@ -116,7 +116,8 @@ void erase_traces(Json& json) {
 }
 
 /// The lines of the stream: {"statement": {"line", "column", "text"}} begins each statement. Then follow
-/// {"entities": [...]}, or {"line": TEXT} for each line of a query's result, or {"session": {...}}.
+/// {"entities": [...]}, or {"line": TEXT} for each line of a query's result, or {"session": {...}}. The last line is
+/// {"end": {"done": STATEMENTS, "of": STATEMENTS}}, unless it is an error.
 class Script {
  public:
   Script(const Call& call, Stream& stream) : call_(call), stream_(stream) {
@@ -131,11 +132,19 @@ class Script {
     const std::string text = call_.text("text");
     const std::vector<sql::StatementText> all = sql::split_statements(text);
     if (all.size() > kScriptStatementsMax) return bad_request("A script can have at most 1,000 statements.");
+    // A repetition leaves out the changes that the first request has made.
+    Json& done_before = stream_.attempt->progress;
+    size_t done_count = 0;
     for (const sql::StatementText& source : all) {
       const Json place{{"line", source.start.line}, {"column", source.start.column}, {"text", source.text}};
-      if (!stream_.write_line({{"statement", place}})) break;
+      if (*stream_.stopped || !stream_.write_line({{"statement", place}})) break;
       // Positions in errors count from the start of the statement, here and at the server.
       TRY_ASSIGN(const sql::ast::Statement statement, sql::parse_statement(source.text, &variables_));
+      if (!changes_nothing(statement) && done_before > done_count) {
+        stream_.write_line({{"entities", Json::array()}});
+        ++done_count;
+        continue;
+      }
       TRY(admit(call_, statement));
       const Status done = is_query(statement) ? query(statement) : execute(statement);
       if (!changes_nothing(statement))
@@ -143,8 +152,10 @@ class Script {
                                  call_.request.peer,
                                  json_quoted(bounded_text(sql::text_without_secrets(statement))),
                                  done.ok() ? "done" : error_name(done.code()));
-      TRY(done);
+      if (!is_query(statement) || !*stream_.stopped) TRY(done);
+      done_before = std::max(done_before, Json(++done_count));
     }
+    stream_.write_line({{"end", {{"done", done_count}, {"of", all.size()}}}});
     return {};
   }
 
@@ -165,8 +176,12 @@ class Script {
       case StatementKind::undefine:
         variables_.erase(name);
         break;
-      case StatementKind::show_variables:
-        break;
+      case StatementKind::show_variables: {
+        Json rows = Json::array();
+        for (const auto& [key, value] : variables_) rows.push_back({{"name", key}, {"value", value}});
+        stream_.write_line({{"entities", Json::array({{{"variables", std::move(rows)}}})}});
+        return {};
+      }
       default: {
         TRY_ASSIGN(const std::string body, run_statement(call_, statement.text, properties_, false));
         TRY_ASSIGN(Json entities, serde::parse_json(body));
@@ -202,7 +217,7 @@ class Script {
          .body = serde::dump_json({{"ksql", statement.text}, {"streamsProperties", properties_}}),
          .headers = {{"accept", "application/vnd.ksqlapi.delimited.v1"}},
          .on_piece = pass_on,
-         .cancelled = &stream_.closed()});
+         .cancelled = stream_.stopped.get()});
     if (logged_out) return Error(ErrorCode::permission_denied, "Your session has ended.");
     if (pending.size() > kResultLineBytesMax) return bad_request("A row is larger than 16 MiB.");
     if (!done.ok()) return done.error();

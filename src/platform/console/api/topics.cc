@@ -44,7 +44,7 @@ Answer list_topics(const Call& call) {
   const ConnectTopics of_connect(call);
   Listing listing(call);
   int64_t hidden = 0, partitions = 0;
-  std::optional<int64_t> bytes;
+  Figure bytes = 0;
   for (const auto& [name, topic] : view.topics()) {
     if ((is_internal_name(name) || of_connect.contains(name)) && !call.request.flag("internal")) {
       ++hidden;
@@ -52,7 +52,7 @@ Answer list_topics(const Call& call) {
     }
     const Survey::Topic& figures = figures_of(name);
     partitions += std::ssize(topic.partitions);
-    if (figures.bytes) bytes = bytes.value_or(0) + *figures.bytes;
+    bytes = add(bytes, figures.bytes);
     std::optional<double> rank = 0;
     if (listing.sort == "partitions") rank = topic.partitions.size();
     if (listing.sort == "bytes") rank = figures.bytes;
@@ -102,7 +102,8 @@ Answer get_topic(const Call& call) {
   Json rows = Json::array({{{"name", topic.name}}});
   add_retention(call, rows);
   rows[0].update(
-      {{"trouble", trouble_of(topic)},
+      {{"id", topic.id.to_string()},
+       {"trouble", trouble_of(topic)},
        {"masked", call.console.config.masks.of(topic.name).has_value()},
        {"rate", or_null(topic_rate(call, topic.name))},
        {"history", json_of(call.visitor->history.series({History::Key::Kind::produced, "", topic.name}))},
@@ -125,29 +126,43 @@ Answer create_topic(const Call& call) {
 
 Answer add_partitions(const Call& call) {
   TRY_ASSIGN(const int64_t total, call.number("partitions", std::nullopt, 1));
+  TRY(call.topic());
   TRY(client::add_partitions(call.session(), call.name(), static_cast<int32_t>(total)));
   return json_answer();
 }
 
+/// The body's `before` has a partition and an offset for each trim, so records that came after the preview stay.
 Answer trim_topic(const Call& call) {
   TRY(client::check_not_service_topic(call.name()));
   TRY_ASSIGN(const client::TopicInfo topic, call.topic());
-  TRY_ASSIGN(const int64_t only, call.number("partition", -1, 0, std::ssize(topic.partitions) - 1));
-  TRY_ASSIGN(const int64_t offset, call.number("offset", client::kLatest, 0, INT64_MAX));
-  if (only < 0 && offset >= 0) return bad_request("An offset needs a partition.");
-  for (const client::PartitionInfo& p : topic.partitions) {
-    if (only >= 0 && p.id != only) continue;
-    const Result<int64_t> start = client::delete_records(call.session(), {topic.name, p.id}, offset);
+  std::map<int32_t, int64_t> offsets;
+  for (const Json& row : member(call.body, "before")) {
+    const int64_t partition = serde::integer_member(row, "partition").value_or(-1);
+    const int64_t offset = serde::integer_member(row, "offset").value_or(-1);
+    if (partition < 0 || partition >= std::ssize(topic.partitions) || offset < 0)
+      return bad_request("A row needs a partition of the topic and an offset.");
+    offsets[static_cast<int32_t>(partition)] = offset;
+  }
+  if (offsets.empty()) return bad_request("Choose a partition.");
+  for (const auto& [partition, offset] : offsets) {
+    const Result<int64_t> start = client::delete_records(call.session(), {topic.name, partition}, offset);
     if (start.ok()) continue;
-    return Error(start.code(), fmt::format("Partition {} was not trimmed{}: {}.", p.id,
-                                           only < 0 && p.id > 0 ? ", but those before it were" : "",
-                                           error_name(start.code())));
+    const std::string why =
+        start.code() == ErrorCode::policy_violation
+            ? "A compacted topic can be trimmed only if its cleanup.policy also has delete."
+        : start.code() == ErrorCode::offset_out_of_range ? "The offset is beyond its end."
+                                                         : message_of(start.error());
+    return Error(start.code(),
+                 fmt::format("Partition {} was not trimmed{}. {}{}", partition,
+                             partition == offsets.begin()->first ? "" : ", but those before it were", why,
+                             why.ends_with('.') ? "" : "."));
   }
   return json_answer();
 }
 
 Answer delete_topic(const Call& call) {
   TRY(client::check_not_service_topic(call.name()));
+  TRY(call.topic());
   TRY(client::delete_topic(call.session(), call.name()));
   return json_answer();
 }
@@ -167,13 +182,15 @@ Answer preview_configs(const Call& call) {
                return bytes;
              }));
   if (deleted > 0) TRY(client::check_not_service_topic(topic.name));
-  return json_answer({{"deleted", deleted}});
+  TRY_ASSIGN(auto segment_ms, client::config_of_topics(call.session(), {topic.name}, "segment.ms"));
+  return json_answer({{"deleted", deleted}, {"segment_ms", segment_ms[topic.name]}});
 }
 
 /// An empty name would be another resource.
 template <Answer (*Handler)(const Call&, const client::ConfigResource&)>
 Answer topic_configs(const Call& call) {
   if (call.name().empty()) return bad_request("The name of the topic is empty.");
+  if (!call.query("topic_id").empty()) TRY(call.topic());
   return Handler(call, {.topic = call.name()});
 }
 

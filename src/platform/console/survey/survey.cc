@@ -36,6 +36,9 @@ class Surveying {
     for (auto& [name, ends] : offsets_of(session_, all, client::kLatest)) {
       Survey::Topic& topic = out_.topics[name];
       topic.ends = std::move(ends);
+      for (size_t p = 0; p < topic.ends.size(); ++p) {
+        if (topic.ends[p] < 0) topic.silent.insert(p);
+      }
       const auto old = before_.topics.find(name);
       for (size_t p = 0;
            old != before_.topics.end() && p < std::min(topic.ends.size(), old->second.ends.size()); ++p) {
@@ -45,10 +48,8 @@ class Surveying {
       }
     }
     for (const auto& [name, sizes] : sizes_of(session_, view, all)) {
-      std::optional<int64_t>& sum = out_.topics[name].bytes;
-      for (const int64_t bytes : sizes) {
-        if (bytes >= 0) sum = sum.value_or(0) + bytes;
-      }
+      Figure& sum = out_.topics[name].bytes = 0;
+      for (const int64_t bytes : sizes) sum = add(sum, bytes < 0 ? Figure() : bytes);
     }
   }
 
@@ -130,14 +131,15 @@ class Surveying {
     for (const auto& [partition, committed] : input.committed) {
       const auto index = static_cast<size_t>(partition);
       const int64_t end = index < topic.ends.size() ? topic.ends[index] : -1;
+      if (topic.silent.contains(index)) input.lag.reset();
       if (end < committed) continue;  // any number can be committed
-      input.lag += end - committed;
+      input.lag = add(input.lag, end - committed);
       if (!known) continue;
       const auto& earlier = old->second.inputs.at(name).committed;
       if (const auto at = earlier.find(partition); at != earlier.end())
         input.consumed += std::max<int64_t>(committed - at->second, 0);
     }
-    if (const auto lag = reported_lags_.find({group, name}); lag != reported_lags_.end())
+    if (const auto lag = reported_lags_.find({group, name}); input.lag && lag != reported_lags_.end())
       input.lag = lag->second;
   }
 
@@ -150,9 +152,9 @@ class Surveying {
 
 }  // namespace
 
-std::optional<int64_t> Survey::Group::lag() const {
-  std::optional<int64_t> sum;
-  for (const auto& [topic, input] : inputs) sum = sum.value_or(0) + input.lag;
+Figure Survey::Group::lag() const {
+  Figure sum = inputs.empty() ? Figure() : 0;
+  for (const auto& [topic, input] : inputs) sum = add(sum, input.lag);
   return sum;
 }
 

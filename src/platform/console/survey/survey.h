@@ -6,25 +6,33 @@
 
 namespace millrace::console {
 
+/// A number that could not always be obtained.
+using Figure = std::optional<int64_t>;
+/// Unknown if either is.
+inline Figure add(Figure a, Figure b) {
+  return a && b ? Figure(*a + *b) : std::nullopt;
+}
+
 struct Survey {
   struct Topic {
-    std::vector<int64_t> ends{};     ///< by partition; the last known one, or -1
-    int64_t produced = 0;            ///< offsets since the survey before
-    std::optional<int64_t> bytes{};  ///< of one replica of each partition
-    int64_t readers = 0;             ///< groups
+    std::vector<int64_t> ends{};  ///< by partition; the last known one, or -1
+    std::set<size_t> silent{};    ///< the partitions whose end is not of this survey
+    int64_t produced = 0;         ///< offsets since the survey before
+    Figure bytes{};               ///< of one replica of each partition
+    int64_t readers = 0;          ///< groups
   };
   /// What one group does with one topic.
   struct Input {
     std::map<int32_t, int64_t> committed{};
     int64_t consumed = 0;  ///< offsets since the survey before
-    int64_t lag = 0;
+    Figure lag = 0;
   };
   struct Group {
-    std::optional<int64_t> members{};
+    Figure members{};
     std::map<std::string, Input> inputs{};
 
-    /// Unknown without a committed offset.
-    std::optional<int64_t> lag() const;
+    /// Also unknown without a committed offset.
+    Figure lag() const;
   };
 
   int64_t wall_ms = 0;

@@ -6,6 +6,7 @@ import { setProfile } from "./lib/format";
 import { here, param, useLocation } from "./lib/location";
 import { SessionContext } from "./lib/shapes";
 import { Access } from "./pages/access";
+import { Backups } from "./pages/backups";
 import { Brokers } from "./pages/brokers";
 import { ConnectorPage, Connectors } from "./pages/connectors";
 import { Flow } from "./pages/flow";
@@ -35,6 +36,7 @@ const sections: Record<string, Section> = {
   topics: { title: "Topics", icon: "M2 4h12M2 8h8M2 12h11", List: Topics, One: TopicPage },
   groups: { title: "Groups", icon: "M2 2h5v5H2zM9 2h5v5H9zM2 9h5v5H2zM9 9h5v5H9z", List: GroupsPage, One: GroupPage },
   brokers: { title: "Brokers", icon: "M2 2h12v5H2zM2 9h12v5H2zM4.5 4.5h1M4.5 11.5h1", List: Brokers },
+  backups: { title: "Backups", icon: "M2.5 8a5.5 5.5 0 1 0 1.7-4M4 1.5V4h2.5M8 5v3l2 1.5", List: Backups },
   mirrors: { title: "Mirrors", icon: "M2 5h11l-3-3M14 11H3l3 3", List: Mirrors, One: MirrorPage },
   schemas: {
     title: "Schemas",
@@ -122,6 +124,7 @@ function Shell({ session, logOut }: { session: Session; logOut: () => void }) {
               </button>
             </span>
           )}
+          <span>Times are in UTC</span>
           <span class="version">Version {session.version}</span>
         </div>
       </nav>
@@ -202,10 +205,23 @@ function Login({ methods, done }: { methods: Methods; done: (session: Session) =
   );
 }
 
+/** Set until the server has confirmed a logout, so that neither a returning network nor a reload brings the session back. */
+const leavingKey = "millrace-logging-out";
+
+async function finishLogOut() {
+  const { next } = await call<{ next: string }>("DELETE", "session").catch((error) =>
+    Promise.reject(new Error(`You are not logged out yet; the console keeps trying. ${error.message}`)),
+  );
+  localStorage.removeItem(leavingKey);
+  // Either way the page is loaded again, which forgets all data.
+  next ? location.assign(next) : location.reload();
+}
+
 function App() {
   const [state, setState] = useState<{ methods?: Methods; session?: Session; error?: string }>({});
   const begin = async () => {
     try {
+      if (localStorage.getItem(leavingKey) === document.baseURI) return await finishLogOut();
       const methods = await call<Methods>("GET", "login");
       setState(methods.needed ? { methods } : { session: await call("GET", "session") });
     } catch (error) {
@@ -217,9 +233,7 @@ function App() {
     begin();
     addEventListener("logged-out", begin);
   }, []);
-  // Either way the page is loaded again, which forgets all data.
-  const logOut = () =>
-    call<{ next: string }>("DELETE", "session").then(({ next }) => (next ? location.assign(next) : location.reload()), begin);
+  const logOut = () => (localStorage.setItem(leavingKey, document.baseURI), setState({}), begin());
   if (state.session) return <Shell session={state.session} logOut={logOut} />;
   if (state.methods) return <Login methods={state.methods} done={(session) => setState({ session })} />;
   return state.error ? (
@@ -228,5 +242,12 @@ function App() {
     </main>
   ) : null;
 }
+
+// The second click of a double click would repeat an action that has already ended, or hit the button that has replaced it.
+addEventListener(
+  "click",
+  (event) => event.detail > 1 && (event.target as Element).closest("button") && (event.preventDefault(), event.stopPropagation()),
+  true,
+);
 
 render(<App />, document.body);

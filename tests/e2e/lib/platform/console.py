@@ -1,6 +1,7 @@
 """The web console: a client of its interface, a browser that fails on any complaint, and clusters to look at."""
 
 import contextlib
+import itertools
 import json
 import pathlib
 import re
@@ -131,6 +132,24 @@ class Tab:
     def sees(self, *texts):
         for text in texts:
             self.page.get_by_text(text).locator("visible=true").first.wait_for()
+
+    def lacks(self, text):
+        assert self.page.get_by_text(text).locator("visible=true").count() == 0, text
+
+    def figure(self, name):
+        return self.page.locator(".figures > div", has=self.page.get_by_text(name, exact=True)).locator("dd").inner_text()
+
+    def lose_answer(self, path, after=0):
+        """The console gets one more request to `path` than the page gets answers, once `after` have passed."""
+        count = itertools.count()
+
+        def pass_on(route):
+            if route.request.method == "GET" or next(count) != after:
+                return route.continue_()
+            route.fetch()
+            route.abort()
+
+        self.page.route(re.compile(f"/api/{path}(\\?|$)"), pass_on)
 
     def press(self, *names):
         """In the open dialog, if there is one."""

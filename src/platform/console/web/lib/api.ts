@@ -1,6 +1,7 @@
 // Requests to the console's server. Numbers keep their digits: nothing here uses JSON.parse.
 import { LosslessNumber, parse, stringify } from "lossless-json";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { store } from "./store";
 
 /** An offset, or another number that a double may not hold. Show it with String(). */
 export type Long = number | LosslessNumber;
@@ -51,6 +52,16 @@ interface Options {
   headers?: Record<string, string>;
 }
 
+/** The console's own answer that a request has failed. After any other error the outcome is not known. */
+export class Refusal extends Error {
+  constructor(
+    message: string,
+    readonly status = 0,
+  ) {
+    super(message);
+  }
+}
+
 async function send(method: string, path: string, { body, signal, headers }: Options) {
   const response = await fetch("api/" + path, {
     method,
@@ -59,7 +70,7 @@ async function send(method: string, path: string, { body, signal, headers }: Opt
     headers: { "x-millrace-console": "1", "content-type": "application/json", ...headers },
   }).catch((error) => {
     if (signal?.aborted) throw error;
-    throw new Error("The console does not answer." + (method === "GET" ? "" : " The request may still take effect."));
+    throw new Error("The console does not answer.");
   });
   if (response.ok) return response;
   if (response.status === 401 && !headers?.authorization) dispatchEvent(new Event("logged-out"));
@@ -67,7 +78,7 @@ async function send(method: string, path: string, { body, signal, headers }: Opt
     .text()
     .then(readFigures)
     .catch(() => null);
-  throw new Error(refusal?.message ?? `HTTP ${response.status}`);
+  throw refusal?.message ? new Refusal(refusal.message, response.status) : new Error(`HTTP ${response.status}.`);
 }
 
 export async function call<T = unknown>(method: string, path: string, options: Options = {}): Promise<T> {
@@ -77,21 +88,73 @@ export async function call<T = unknown>(method: string, path: string, options: O
 /** Makes everything on the page ask again. */
 export const refresh = () => dispatchEvent(new Event("changed"));
 
-/** A request that changes something. */
+/** Gives a change the id of the previous one, if that was the same and got no answer. The server then does not repeat it. */
+export class Attempts {
+  private open?: { key: string; id: string; sentMs: number };
+
+  async run<T>(key: string, work: (headers: Record<string, string>) => Promise<T>) {
+    const earlier = this.open?.key === key ? this.open : undefined;
+    const attempt = (this.open = earlier ?? {
+      key,
+      id: crypto.getRandomValues(new Uint32Array(4)).join("-"),
+      sentMs: Date.now(),
+    });
+    const age = earlier && { "x-attempt-age": String(Math.max(Date.now() - earlier.sentMs, 0)) };
+    const settle = () => this.open === attempt && this.forget();
+    try {
+      const result = await work({ "x-attempt": attempt.id, ...age });
+      settle();
+      return result;
+    } catch (error) {
+      if (!(error instanceof Refusal))
+        throw new Error(`${(error as Error).message} The change may have been made. It is safe to send it again as it is.`);
+      if (error.status !== 409) settle(); // 409: the first request is still running
+      throw error;
+    }
+  }
+  /** As stream(). The last line has the member `end`. */
+  stream(key: string, path: string, body: unknown, take: (lines: any[]) => void) {
+    return this.run(key, async (headers) => {
+      let ended = false;
+      await stream("POST", path, { body, headers }, (lines) => ((ended ||= !!lines.at(-1)?.end), take(lines)));
+      if (!ended) throw new Error(broken);
+    });
+  }
+  /** Asks the running stream to end, so that it can still say how far it has got. */
+  async stop() {
+    if (this.open) await call("POST", `attempts/${this.open.id}/stop`);
+  }
+  forget() {
+    this.open = undefined;
+  }
+}
+
+/** Those of the open form, or of the page's buttons. */
+export const attempts = new Attempts();
+addEventListener("popstate", () => document.querySelector("dialog[open]") || attempts.forget());
+
+/** A request that changes something, without the refresh of change(). */
+export const submitChange = <T = unknown>(method: string, path: string, body?: unknown) =>
+  attempts.run(writeJson([method, path, body]), (headers) => call<T>(method, path, { body, headers }));
+
 export const change = <T = unknown>(method: string, path: string, body?: unknown) =>
-  call<T>(method, path, { body }).finally(refresh);
+  submitChange<T>(method, path, body)
+    .catch((error) => (error instanceof Refusal && dispatchEvent(new Event("refused")), Promise.reject(error)))
+    .finally(refresh);
+
+const broken = "The connection to the console has broken.";
 
 /** Reads JSON lines, and passes on those that have arrived together. A line {"error": ...} becomes an exception. */
 export async function stream(method: string, path: string, options: Options, take: (lines: any[]) => void) {
   const reader = (await send(method, path, options)).body!.pipeThrough(new TextDecoderStream()).getReader();
   for (let rest = ""; ;) {
-    const piece = await reader.read().catch(() => Promise.reject(new Error("The connection to the console has broken.")));
+    const piece = await reader.read().catch(() => Promise.reject(new Error(broken)));
     if (piece.done || options.signal?.aborted) return;
     const texts = (rest + piece.value).split("\n");
     rest = texts.pop()!;
     const lines = texts.map(readFigures);
     take(lines);
-    if (lines.at(-1)?.error) throw new Error(lines.at(-1).error);
+    if (lines.at(-1)?.error) throw new Refusal(lines.at(-1).error);
   }
 }
 
@@ -99,6 +162,8 @@ export interface Polled<T> {
   data?: T;
   /** With `data`: that is old. */
   error?: string;
+  /** The error is that the user lacks a right. */
+  denied?: boolean;
   receivedMs?: number;
 }
 
@@ -124,7 +189,8 @@ export function usePoll<T>(path: string | null | false, everyMs = 3000, keep = f
         if ((data as { surveyed_ms?: number }).surveyed_ms === 0) waitMs = 400; // the first figures are about to come
       } catch (error) {
         if (signal.aborted) return;
-        setState({ ...(current.current.path === path ? current.current : {}), path, error: (error as Error).message });
+        const { message, status } = error as Refusal;
+        setState({ ...(current.current.path === path ? current.current : {}), path, error: message, denied: status === 403 });
         waitMs = Math.min(everyMs, 3000);
       }
       if (!signal.aborted && waitMs < Infinity) timer = setTimeout(ask, waitMs);
@@ -142,4 +208,18 @@ export function usePoll<T>(path: string | null | false, everyMs = 3000, keep = f
     };
   }, [path, everyMs]);
   return path && (keep || state.path === path) ? state : {};
+}
+
+/** The errors of useDetail(), by path. Every page shows them. */
+export const failedDetails = store<Record<string, string>>({});
+
+/** As usePoll(), for data that have no place of their own for an error. They are undefined after one, never old. */
+export function useDetail<T>(path: string | null | false, everyMs = 3000, keep = false) {
+  const { data, error, denied } = usePoll<T>(path, everyMs, keep);
+  useEffect(() => {
+    if (!path || !error || denied) return;
+    failedDetails.set({ ...failedDetails.get(), [path]: error });
+    return () => failedDetails.set(Object.fromEntries(Object.entries(failedDetails.get()).filter(([other]) => other !== path)));
+  }, [path, error]);
+  return error ? undefined : data;
 }

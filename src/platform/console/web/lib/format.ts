@@ -1,4 +1,4 @@
-// Numbers, sizes and times as text.
+// Numbers, sizes and times as text, and back: a field accepts whatever a page prints.
 import type { Long } from "./api";
 
 type Maybe = number | null | undefined;
@@ -6,7 +6,19 @@ export const unknown = "–";
 
 export const count = (n: Long | null | undefined) => (n == null ? unknown : String(n).replace(/\B(?=(\d{3})+$)/g, ","));
 export const plural = (n: number, noun: string, many = noun + "s") => `${count(n)} ${n === 1 ? noun : many}`;
-export const sum = (numbers: (Long | null)[]) => numbers.reduce<number>((total, n) => total + Number(String(n ?? 0)), 0);
+/** A number that could not always be obtained. */
+export type Figure = number | null;
+/** Unknown if any part is. */
+export const sum = (parts: (Long | null | undefined)[] | undefined): Figure =>
+  parts?.every((n) => n != null) ? parts.reduce<number>((total, n) => total + Number(String(n)), 0) : null;
+/** "1,200" as "1200". Other text is only trimmed. */
+export const plainNumber = (text: string) =>
+  text.trim().replace(/^-?\d{1,3}(,\d{3})+(?![\d,])/, (digits) => digits.replaceAll(",", ""));
+/** Why the text is neither empty nor a whole number. */
+export const numberProblem = (text: string, signed = false) =>
+  (signed ? /^(-?(0|[1-9]\d*))?$/ : /^(0|[1-9]\d*)?$/).test(plainNumber(text))
+    ? undefined
+    : "Type a whole number, such as 1,200.";
 const short = (n: number) => String(+n.toFixed(Math.abs(n) < 10 ? 1 : 0));
 
 export const compact = (n: number) => new Intl.NumberFormat("en", { notation: "compact", maximumFractionDigits: 1 }).format(n);
@@ -25,11 +37,25 @@ export function duration(ms: Maybe) {
   return `${short(ms / size)} ${unit}`.replace(/^1 days/, "1 day");
 }
 
-/** In the browser's time zone. */
+/** All times are in UTC, as those of SQL, of the logs and of the command line. */
 export function time(ms: Long | null) {
-  const date = new Date(+String(ms) - new Date(+String(ms)).getTimezoneOffset() * 6e4);
+  const date = new Date(+String(ms));
   return ms == null || +String(ms) < 0 ? unknown : isNaN(+date) ? String(ms) : date.toISOString().replace(/T|Z/g, " ").trim();
 }
+/** For a sentence, where no heading names the zone. */
+export const moment = (ms: number) => `${time(ms).slice(0, 19)} UTC`;
+
+/** The reverse, in Unix milliseconds. The time of day and the zone are optional. NaN if the text is no time. */
+export function parseTime(text: string) {
+  if (/^\s*\d{12,14}\s*$/.test(text)) return +text;
+  const [, day, clock = "00:00", zone = "Z"] =
+    /^(\d{4}-\d\d-\d\d)(?:[ T](\d\d:\d\d(?::\d\d(?:\.\d+)?)?))?\s*(?:UTC|(Z|[+-]\d\d:\d\d))?$/.exec(text.trim()) ?? [];
+  // Date.parse() would turn the 30th of February into a day of March.
+  return day && time(Date.parse(day)).startsWith(day) ? Date.parse(`${day}T${clock}${zone}`) : NaN;
+}
+export const timeExample = "2027-01-31 12:00";
+export const timeProblem = (text: string) =>
+  text.trim() && isNaN(parseTime(text)) ? `Type a time in UTC, such as ${timeExample}.` : undefined;
 
 /** The value of a setting with the unit that its name implies. */
 export function setting(key: string, value: string) {
@@ -40,13 +66,23 @@ export function setting(key: string, value: string) {
 
 /** The reverse: "7 days" or "1 GiB" as a plain number. Other text is unchanged. */
 export function plainSetting(key: string, text: string) {
-  const [, number, unit] = /^\s*(\d+(?:\.\d+)?)\s*([a-z]+)\s*$/i.exec(text) ?? [];
+  if (!/\.ms$|byte/.test(key)) return text;
+  if (text.trim() === "no limit") return /^(.*\.)?retention\.(ms|bytes)$/.test(key) ? "-1" : "9223372036854775807";
+  const plain = plainNumber(text);
+  const [, number, unit] = /^(\d+(?:\.\d+)?)\s*([a-z]+)(?:\/s)?$/i.exec(plain) ?? [];
   const sizes = { b: 1, kb: 1e3, mb: 1e6, gb: 1e9, tb: 1e12, kib: 2 ** 10, mib: 2 ** 20, gib: 2 ** 30, tib: 2 ** 40 };
   const words = { second: 1e3, minute: 6e4, hour: 36e5, day: 864e5, week: 6048e5 };
   const plurals = Object.fromEntries(Object.entries(words).map(([word, ms]) => [word + "s", ms]));
   const times = { ...timeUnits, ...words, ...plurals, m: 6e4, d: 864e5, w: 6048e5 };
-  const factor = ((key.endsWith(".ms") ? times : /byte/.test(key) ? sizes : {}) as Record<string, number>)[unit?.toLowerCase()];
-  return factor ? String(Math.round(+number * factor)) : text;
+  const factor = ((key.endsWith(".ms") ? times : sizes) as Record<string, number>)[unit?.toLowerCase()];
+  return factor ? String(Math.round(+number * factor)) : plain;
+}
+
+/** Why the text is neither empty nor a rate in bytes. Who types 50 hardly means 50 bytes a second. */
+export function byteRateProblem(text: string) {
+  const plain = plainSetting("bytes", text);
+  if (!/^([1-9]\d*)?$/.test(plain)) return "Type a size, such as 50 MB.";
+  return plain && plain === plainNumber(text) && +plain < 10_000 ? `Add a unit: ${plain} MB, or ${plain} B.` : undefined;
 }
 
 let profile: string | undefined;

@@ -6,7 +6,19 @@ import { type Query, pathOf, withQuery } from "./api";
 const base = new URL(document.baseURI);
 document.querySelector("base")!.href = base.pathname;
 
+/** The filters and the tab that each page had when the user left it, by path. */
+const lastViews = new Map<string, string>();
+
+/** A link without parameters returns to its page as it was left. */
+function withLastView(href: string) {
+  const url = new URL(href, base);
+  if (!url.search && url.pathname !== location.pathname) url.search = lastViews.get(url.pathname) ?? "";
+  return url.href;
+}
+
 export function go(href: string, replace = false) {
+  // The name of a page whose path cannot hold it is a parameter.
+  if (!param("name")) lastViews.set(location.pathname, new URL(here({ open: "" }), base).search);
   history[replace ? "replaceState" : "pushState"](null, "", new URL(href, base));
   dispatchEvent(new Event("popstate"));
 }
@@ -29,7 +41,7 @@ export function useLocation(): [string, string | undefined] {
       const anchor = (event.target as Element).closest?.("a[href]");
       if (!anchor || anchor.hasAttribute("download") || event.ctrlKey || event.metaKey || event.shiftKey) return;
       event.preventDefault();
-      go(anchor.getAttribute("href")!);
+      go(withLastView(anchor.getAttribute("href")!));
     };
     addEventListener("popstate", changed);
     addEventListener("click", clicked);

@@ -1,8 +1,8 @@
 // Answers of the server that several pages use.
 import { createContext } from "preact";
 import { useContext } from "preact/hooks";
-import type { Long, Session } from "./api";
-import { count, sum } from "./format";
+import { type Long, type Session, pathOf, withQuery } from "./api";
+import { type Figure, count, plural, sum } from "./format";
 
 export const SessionContext = createContext<Session>(null!);
 export const useSession = () => useContext(SessionContext);
@@ -29,6 +29,7 @@ export interface TopicRow {
   "cleanup.policy"?: string;
 }
 export interface Topic extends Pick<TopicRow, "name" | "trouble" | "rate" | "retention.ms" | "cleanup.policy"> {
+  id: string;
   masked: boolean;
   history: Series;
   partitions: {
@@ -41,6 +42,9 @@ export interface Topic extends Pick<TopicRow, "name" | "trouble" | "rate" | "ret
     bytes: number | null;
   }[];
 }
+/** The server refuses a request with this path if the topic has been deleted and created again. */
+export const topicPath = (topic: Topic, rest = "") => withQuery(pathOf("topics", topic.name, rest), { topic_id: topic.id });
+
 export interface GroupRow {
   name: string;
   type: string;
@@ -50,12 +54,14 @@ export interface GroupRow {
   lag: number | null;
   trend: number | null;
   growing: boolean;
-  inputs: { topic: string; lag: number; rate: number | null }[];
+  inputs: { topic: string; lag: Figure; rate: number | null }[];
 }
 export interface Groups extends Listed<GroupRow> {
   groups: number;
   active: number;
   behind: number;
+  /** The groups whose lag could not be obtained. */
+  unmeasured: number;
   silent: number[];
   /** The groups whose lag has only grown for `growth_ms`. None is known until `watched_ms` has reached that. */
   growing: { name: string; lag: number; members: number | null }[];
@@ -67,6 +73,7 @@ export interface Broker {
   address: string;
   rack: string | null;
   state: string;
+  drained: boolean;
   leaders: number;
   replicas: number;
   directories: { path: string; state: string; total: number | null; free: number | null }[];
@@ -79,8 +86,10 @@ export interface Cluster {
   leaderless: number;
   under_replicated: number;
   not_preferred: number;
-  damaged: string[];
-  refusing: string[];
+  moves: Figure;
+  /** The list of `millrace cluster status`. */
+  problems: { kind: string; node: number | null; what: string; why: string }[];
+  unchecked: string[];
 }
 export interface Connector {
   name: string;
@@ -96,7 +105,12 @@ export interface Connector {
     time_ms: number;
     equal: number | null;
     different: number | null;
+    /** Null unless it was asked to repair. */
+    repaired: number | null;
     error: string | null;
+    /** Both are only for a user who may read the topics. */
+    differences?: { table: string; key: string; problem: string; columns?: string[] }[] | null;
+    notes?: string[] | null;
   } | null;
   tasks: {
     id: number;
@@ -117,18 +131,38 @@ export function healthOf(c: Connector): { state: string; reason?: string } {
   const waiting = c.state === "RUNNING" ? (taskIn("WAITING") ?? taskIn("UNASSIGNED")) : undefined;
   if (waiting) return { state: "waiting", reason: waiting.activity ?? "waiting for a worker" };
   if (c.verification?.state === "DIFFERENT")
-    return { state: "differs", reason: `The last verification found ${count(c.verification.different)} keys that differ.` };
-  const skipped = sum(c.tasks.map((task) => task.skipped));
+    return {
+      state: "differs",
+      reason: `The last verification found ${plural(c.verification.different!, "key that differs", "keys that differ")}.`,
+    };
+  const skipped = sum(c.tasks.map((task) => task.skipped ?? 0)); // at least
   if (skipped)
     return {
       state: "skipping",
       reason: `Skipped records: ${count(skipped)}. They are in ${c.dead_letters}. Restarting the connector clears this count.`,
     };
-  if (c.verification?.state === "FAILED")
-    return { state: "unverified", reason: `The last verification has failed: ${c.verification.error}` };
   return { state: (c.state ?? "starting").toLowerCase() };
 }
-export const lagOf = (c: Connector) => (c.tasks.some((task) => task.lag !== null) ? sum(c.tasks.map((task) => task.lag)) : null);
+export const lagOf = (c: Connector) => (c.tasks.length > 0 ? sum(c.tasks.map((task) => task.lag)) : null);
+export const groupOf = (c: Connector) => c.group ?? `connect-${c.name}`;
+
+export interface Mirror {
+  name: string;
+  source: string;
+  state: string;
+  problem: string;
+  notes: string[];
+  /** A topic that has `ended` is an ordinary one now. */
+  topics: {
+    name: string;
+    state: string;
+    ended: boolean;
+    partitions: number;
+    lag: Long | null;
+    lag_ms: Figure;
+    problem: string;
+  }[];
+}
 
 export interface SqlQuery {
   id: string;

@@ -1,8 +1,8 @@
 // ACLs, users and quotas, and the question whether a user may do something.
 import { useState } from "preact/hooks";
-import { call, change, pathOf, usePoll } from "../lib/api";
-import { command, named, option, plainSetting, setting } from "../lib/format";
-import { here } from "../lib/location";
+import { call, change, pathOf, usePoll, withQuery } from "../lib/api";
+import { byteRateProblem, command, named, option, plainNumber, plainSetting, setting } from "../lib/format";
+import { here, param } from "../lib/location";
 import type { Listed } from "../lib/shapes";
 import { Action, type Close, Field, Form, useFields } from "../parts/form";
 import { Failure, Nothing, Notice, Page, Search, State, Tabs } from "../parts/layout";
@@ -19,6 +19,22 @@ const operations: Record<string, string[]> = {
 const word = (name: string) => name.toLowerCase().replaceAll("_", " ");
 // A principal of another type stays as it is, so that the server rejects it.
 const principalOf = (user: string) => (/^(user|group|role):/i.test(user) ? user : `User:${user}`);
+
+/** Users with a certificate or a token are in no list, so a name without a password is only worth a question. */
+function useUnknownUser(user: string) {
+  const name = principalOf(user).replace(/^User:/, "");
+  const { data, error } = usePoll<boolean>(!!user && name !== "*" && withQuery("users", { knows: name }), Infinity);
+  return {
+    pending: !!user && name !== "*" && data === undefined && !error,
+    confirm: data === false ? name : undefined,
+    notice: data === false && (
+      <Notice tone="warn">
+        No user “{name}” has a password. Confirm the name if it comes from a certificate, a token or Kerberos.
+      </Notice>
+    ),
+  };
+}
+
 const choices = (names: string[]) => Object.fromEntries(names.map((name) => [name, word(name)]));
 
 function aclCommand(verb: string, acl: Acl) {
@@ -81,12 +97,15 @@ function Preset({ topic = "", close }: Close & { topic?: string }) {
     .filter((acl) => acl.resource)
     .map((acl) => ({ ...acl, principal: principalOf(form.user), permission: "ALLOW", pattern: form.pattern, host: "*" }));
   const isConsumer = form.role === "consumer";
+  const user = useUnknownUser(form.user);
   return (
     <Form
       title="Give a client its rights"
       verb="Add"
       wide
       close={close}
+      disabled={user.pending}
+      confirm={user.confirm}
       submit={() => change("POST", "acls", { acls })}
       command={command(
         "acl",
@@ -110,6 +129,7 @@ function Preset({ topic = "", close }: Close & { topic?: string }) {
       </div>
       <Field label="The names are" options={{ LITERAL: "exact, or *", PREFIXED: "prefixes" }} {...bind("pattern")} />
       <Table label="New entries" rows={acls} columns={aclColumns} />
+      {user.notice}
     </Form>
   );
 }
@@ -134,6 +154,7 @@ function AclForm({ topic = "", asking, close }: Close & { topic?: string; asking
     principal: principalOf(form.user),
     ...(form.type === "CLUSTER" ? { resource: "kafka-cluster", pattern: "LITERAL" } : {}),
   };
+  const user = useUnknownUser(asking ? "" : form.user);
   const ask = async () => (setVerdict({ ...(await call<any>("POST", "acls/check", { body: acl })), form }), "stay");
   return (
     <Form
@@ -141,6 +162,8 @@ function AclForm({ topic = "", asking, close }: Close & { topic?: string; asking
       verb={asking ? "Check" : "Add"}
       wide
       close={close}
+      disabled={user.pending}
+      confirm={user.confirm}
       submit={asking ? ask : () => change("POST", "acls", { acls: [acl] })}
       command={aclCommand(asking ? "list" : "add", acl)}
     >
@@ -163,6 +186,7 @@ function AclForm({ topic = "", asking, close }: Close & { topic?: string; asking
           <Field label="The name is" options={{ LITERAL: "exact, or *", PREFIXED: "a prefix" }} {...bind("pattern")} />
         </div>
       )}
+      {user.notice}
       {verdict?.form === form && (
         <>
           <Notice>
@@ -178,7 +202,7 @@ function AclForm({ topic = "", asking, close }: Close & { topic?: string; asking
 
 /** All entries, or those that apply to a topic. */
 export function Acls({ topic }: { topic?: string }) {
-  const list = useListing<Listed<Acl> & { disabled?: string }>("acls", { topic });
+  const list = useListing<Listed<Acl> & { disabled?: string }>("acls", { topic, principal: param("principal") });
   const remove = (acl: Acl) => (
     <Action
       key={aclCommand("remove", acl)}
@@ -200,6 +224,11 @@ export function Acls({ topic }: { topic?: string }) {
     <>
       <div class="bar">
         <Search label="Search ACLs" />
+        {param("principal") && (
+          <span>
+            Only those of {param("principal")}. <a href={here({ principal: "" })}>Show all</a>
+          </span>
+        )}
         {!list.data?.disabled && (
           <span class="actions">
             <Action label="May this user do that?" harmless form={(close) => <AclForm topic={topic} asking close={close} />} />
@@ -272,7 +301,11 @@ function Users() {
         columns={[
           { title: "Name", sort: "name", cell: (u) => u.name },
           { title: "Mechanisms", cell: (u) => u.mechanisms.join(", ") },
-          { title: "Rights", width: 80, cell: (u) => <a href={here({ tab: "acls", q: `User:${u.name}`, row: "" })}>ACLs</a> },
+          {
+            title: "Rights",
+            width: 80,
+            cell: (u) => <a href={here({ tab: "acls", principal: `User:${u.name}`, q: "", row: "" })}>ACLs</a>,
+          },
           { title: "Change", width: 160, cell: changes },
         ]}
       />
@@ -291,13 +324,18 @@ function SetQuota({ close }: Close) {
       ? ["connection_creation_rate"]
       : ["producer_byte_rate", "consumer_byte_rate", "request_percentage", "controller_mutation_rate"];
   const key = keys.includes(form.key) ? form.key : keys[0];
-  const [entity, value] = [{ [form.type]: form.name || null }, plainSetting(key, form.value)];
+  const [entity, value] = [{ [form.type]: form.name || null }, plainNumber(plainSetting(key, form.value))];
+  const problem = key.includes("byte")
+    ? byteRateProblem(form.value)
+    : form.value && !(+value > 0)
+      ? "Type a positive number."
+      : undefined;
   return (
     <Form
       title="Set a quota"
       verb="Set"
       close={close}
-      disabled={!(+value > 0)}
+      disabled={!value || !!problem}
       submit={() => change("PATCH", "quotas", { entity, key, value: +value })}
       command={command("quota", "set", entityWords(entity), `${key}=${value}`)}
     >
@@ -312,6 +350,7 @@ function SetQuota({ close }: Close) {
           required
           placeholder={key.includes("byte") ? "10 MB" : ""}
           hint="Per second and broker."
+          problem={problem}
           {...bind("value")}
         />
       </div>

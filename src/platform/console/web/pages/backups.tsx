@@ -1,11 +1,25 @@
-// Branching a topic, and restoring one.
-import { change, pathOf, usePoll } from "../lib/api";
-import { command, named, option } from "../lib/format";
+// The restore points, the restore of a topic, and branches.
+import { change, pathOf, useDetail, usePoll } from "../lib/api";
+import { command, count, duration, moment, named, option, time, unknown } from "../lib/format";
 import { go, link } from "../lib/location";
 import { Action, type Close, Field, Form, useFields } from "../parts/form";
+import { Empty, Failure, Notice, Page, announce } from "../parts/layout";
+import { Table } from "../parts/table";
 
-export const useStoreStatus = (name: string) =>
-  usePoll<{ remote_bytes: number | null; problem: string }>(pathOf("topics", name, "/store"), 10_000).data;
+interface Points {
+  /** Why the cluster makes no restore points. The other members are then missing. */
+  disabled?: string;
+  /** Their times, the newest first. */
+  points: number[];
+  now_ms: number;
+  problem: string;
+}
+/** `time_ms` is that of the newest point that has it. */
+type DeletedTopic = { name: string; time_ms: number };
+type Point = { time_ms: number; warning: string };
+
+export const useStoreStatus = (name: string | undefined) =>
+  useDetail<{ remote_bytes: number | null; problem: string }>(!!name && pathOf("topics", name, "/store"), 10_000);
 
 export function Branch({ name, close }: Close & { name: string }) {
   const [form, bind] = useFields({ as: `${name}-branch` });
@@ -23,33 +37,111 @@ export function Branch({ name, close }: Close & { name: string }) {
   );
 }
 
-function Restore({ points, close }: Close & { points: number[] }) {
-  const [form, bind] = useFields({ name: "", as: "", at: "" });
+const warningOf = (point: Point) => point.warning && ` Note: ${point.warning}.`;
+
+function Restore({ points, name = "", close }: Close & { points: number[]; name?: string }) {
+  const [form, bind] = useFields({ name, as: "", at: "" });
   const as = form.as || form.name;
-  const body = { as, at_ms: form.at ? Date.parse(form.at) : null };
-  const times = points.map((ms) => new Date(ms).toISOString());
+  const submit = async () => {
+    const used = await change<Point>("POST", pathOf("topics", form.name, "/restore"), { as, at_ms: form.at });
+    go(link("topics", as));
+    announce(`Restored ${form.name} from the point of ${moment(used.time_ms)}.${warningOf(used)}`);
+  };
+  const at = form.at && new Date(+form.at).toISOString();
   return (
     <Form
       title="Restore a topic"
       verb="Restore"
       close={close}
-      submit={() => change("POST", pathOf("topics", form.name, "/restore"), body).then(() => go(link("topics", as)))}
-      command={command("topic", "restore", named(form.name || "NAME"), option("--as", form.as), option("--at", form.at))}
+      submit={submit}
+      command={command("topic", "restore", named(form.name || "NAME"), option("--as", form.as), option("--at", at))}
     >
       <Field label="Topic" required {...bind("name")} />
       <Field label="New name" placeholder="the same, if the topic was deleted" {...bind("as")} />
       <Field
         label="Restore point"
-        options={{ "": "the newest that has the topic", ...Object.fromEntries(times.map((time) => [time, time])) }}
+        options={{ "": "the newest that has the topic", ...Object.fromEntries(points.map((ms) => [ms, moment(ms)])) }}
         {...bind("at")}
       />
     </Form>
   );
 }
 
-export function RestoreAction() {
-  const points = usePoll<{ points: number[] }>("restore-points", 30_000).data?.points ?? [];
-  return points.length > 0 ? (
-    <Action label="Restore a topic" form={(close) => <Restore points={points} close={close} />} />
-  ) : null;
+const BackUp = ({ close }: Close) => (
+  <Form
+    title="Back up now"
+    verb="Back up"
+    close={close}
+    submit={() =>
+      change<Point>("POST", "backups").then((made) => announce(`Made the point of ${moment(made.time_ms)}.${warningOf(made)}`))
+    }
+    command={command("backup", "now")}
+  >
+    <p>This uploads the records that are not in the object store yet, and makes a restore point of the whole cluster.</p>
+  </Form>
+);
+
+export function Backups() {
+  const found = usePoll<Points>("backups", 5000);
+  const data = found.data?.disabled ? undefined : found.data;
+  const deleted = usePoll<DeletedTopic[]>(!!data && "backups/deleted", 10_000);
+  const age = (ms?: number) => (data && ms !== undefined ? `${duration(Math.max(data.now_ms - ms, 0))} ago` : unknown);
+  const restore = (label: string, name?: string) => (
+    <Action
+      key={name}
+      label={label}
+      kind={name ? "plain" : ""}
+      form={(close) => <Restore points={data!.points} name={name} close={close} />}
+    />
+  );
+  return (
+    <Page
+      title="Backups"
+      actions={
+        data && (
+          <>
+            {data.points.length > 0 && restore("Restore a topic")}
+            <Action label="Back up now" kind="primary" form={(close) => <BackUp close={close} />} />
+          </>
+        )
+      }
+      figures={
+        data && {
+          "Last point": data.points.length > 0 ? age(data.points[0]) : "none",
+          "Oldest point": age(data.points.at(-1)),
+          Points: count(data.points.length),
+        }
+      }
+    >
+      <Failure of={found} />
+      {found.data?.disabled && <Empty>{found.data.disabled}</Empty>}
+      {data && (
+        <>
+          {data.problem && <Notice tone="bad">{data.problem}</Notice>}
+          <h2>Deleted topics that can be restored</h2>
+          <Failure of={deleted} />
+          <Table
+            label="Deleted topics"
+            rows={deleted.data}
+            empty="No restore point has a topic that has been deleted since."
+            columns={[
+              { title: "Topic", cell: (t) => t.name },
+              { title: "Last point (UTC)", width: 176, cell: (t) => time(t.time_ms).slice(0, 19) },
+              { title: "Change", width: 80, cell: (t) => restore("Restore", t.name) },
+            ]}
+          />
+          <h2>Restore points</h2>
+          <Table
+            label="Restore points"
+            rows={data.points}
+            empty="No point has been made yet."
+            columns={[
+              { title: "Time (UTC)", mono: true, width: 210, cell: time },
+              { title: "Age", cell: age },
+            ]}
+          />
+        </>
+      )}
+    </Page>
+  );
 }

@@ -1,10 +1,23 @@
 // Brokers and their disks, the quorum, moves of replicas, and transactions.
-import { useEffect, useState } from "preact/hooks";
-import { type Long, call, change, usePoll, withQuery } from "../lib/api";
-import { bytes, command, count, duration, option, plainSetting, plural, sum, time, unknown } from "../lib/format";
+import { useState } from "preact/hooks";
+import { type Long, change, useDetail, usePoll, withQuery } from "../lib/api";
+import {
+  type Figure,
+  byteRateProblem,
+  bytes,
+  command,
+  count,
+  duration,
+  option,
+  plainSetting,
+  plural,
+  sum,
+  time,
+  unknown,
+} from "../lib/format";
 import { here, param, recordLink } from "../lib/location";
 import { type Broker, type Cluster, useSession } from "../lib/shapes";
-import { Action, type Close, Field, Form, useAttempt, useFields } from "../parts/form";
+import { Action, type Close, Field, Form, useAttempt, useFields, usePreview } from "../parts/form";
 import { Facts, Failure, Notice, Page, Panel, State, Tabs } from "../parts/layout";
 import { Settings } from "../parts/settings";
 import { RowLink, Table } from "../parts/table";
@@ -14,6 +27,8 @@ interface Move {
   partition: number;
   from: number[];
   to: number[];
+  /** Still to copy; only for a move that has begun. */
+  bytes?: Figure;
 }
 
 const MoveTable = ({ rows, empty }: { rows?: Move[]; empty: string }) => (
@@ -23,21 +38,25 @@ const MoveTable = ({ rows, empty }: { rows?: Move[]; empty: string }) => (
     empty={empty}
     columns={[
       { title: "Partition", cell: (m) => `${m.topic}-${m.partition}` },
-      { title: "From", width: 130, cell: (m) => m.from.join(", ") },
+      { title: "From", minor: true, width: 130, cell: (m) => m.from.join(", ") },
       { title: "To", width: 130, cell: (m) => m.to.join(", ") },
+      rows?.[0]?.bytes !== undefined && { title: "To copy", width: 100, number: true, cell: (m) => bytes(m.bytes) },
     ]}
   />
 );
 
 /** A drain of `broker`, else a rebalance. */
 function Moving({ broker, close }: Close & { broker?: number }) {
-  type Plan = { moves: number; copies: number; rows: Move[]; brokers: { id: number; replicas: number[]; preferred: number[] }[] };
-  const [plan, setPlan] = useState<Plan>();
+  type Plan = {
+    digest: string;
+    moves: number;
+    copies: number;
+    rows: Move[];
+    brokers: { id: number; replicas: number[]; preferred: number[] }[];
+  };
+  const { data: plan, error } = usePreview<Plan>("moves/preview", { broker });
   const [limit, setLimit] = useState("");
-  const throttle = plainSetting("bytes", limit.replace(/\/s\s*$/, "")).trim();
-  const badLimit = /^([1-9]\d*)?$/.test(throttle) ? undefined : "Type a size, such as 50 MB.";
-  const { attempt, notice } = useAttempt();
-  useEffect(() => void attempt(async () => setPlan(await call("POST", "moves/preview", { body: { broker } }))), []);
+  const [throttle, badLimit] = [plainSetting("bytes", limit), byteRateProblem(limit)];
   return (
     <Form
       title={broker === undefined ? "Rebalance" : `Drain broker ${broker}`}
@@ -45,15 +64,15 @@ function Moving({ broker, close }: Close & { broker?: number }) {
       wide
       close={close}
       disabled={!plan?.moves || !!badLimit}
-      submit={() => change("POST", "moves", { broker, throttle, moves: plan!.moves })}
+      submit={() => change("POST", "moves", { broker, throttle, digest: plan!.digest })}
       command={command("cluster", broker === undefined ? "rebalance" : ["drain", `${broker}`], option("--throttle", throttle))}
     >
-      {notice}
+      {error && <Notice tone="bad">{error}</Notice>}
       {plan && (
         <>
           <p>
-            {plural(plan.moves, "partition")} to change, {plural(plan.copies, "replica")} to copy. The moves continue when you
-            leave this page, and the tab Moves can cancel them.
+            {plural(plan.moves, "partition")} to change, {plural(plan.copies, "replica")} to copy. The moves continue as long as
+            the console runs, and the tab Moves can cancel them.
           </p>
           <Field
             label="Throttle"
@@ -111,7 +130,7 @@ function Disk({ of }: { of: Broker["directories"] }) {
   const [total, free] = [sum(of.map((d) => d.total)), sum(of.map((d) => d.free))];
   const trouble = of.find((d) => d.state !== "ok");
   if (trouble) return <State is={trouble.state} />;
-  return total ? (
+  return total && free !== null ? (
     <>
       <meter aria-label="Used part of the disk" max={total} value={total - free} /> {bytes(free)} free of {bytes(total)}
     </>
@@ -120,12 +139,26 @@ function Disk({ of }: { of: Broker["directories"] }) {
   );
 }
 
+const stateOf = (b: Broker) => (b.drained && b.state === "alive" ? (b.replicas > 0 ? "draining" : "drained") : b.state);
+
+const Undrain = ({ broker, close }: Close & { broker: number }) => (
+  <Form
+    title={`Undrain broker ${broker}`}
+    verb="Undrain"
+    close={close}
+    submit={() => change("POST", "moves/undrain", { broker })}
+    command={command("cluster", "undrain", `${broker}`)}
+  >
+    <p>It can get new replicas again. A rebalance then moves some to it.</p>
+  </Form>
+);
+
 function Nodes({ brokers }: { brokers?: Broker[] }) {
   const session = useSession();
-  const faults = usePoll<{ id: number; state: string; isolated: boolean }[]>(
+  const faults = useDetail<{ id: number; state: string; isolated: boolean }[]>(
     session.faults && !session.read_only && "faults",
     1000,
-  ).data;
+  );
   const { attempt, busy, notice } = useAttempt();
   const faultButtons = ({ id }: Broker) => {
     const { state, isolated } = faults?.find((f) => f.id === id) ?? {};
@@ -153,7 +186,7 @@ function Nodes({ brokers }: { brokers?: Broker[] }) {
           selected={(b) => b === open}
           columns={[
             { title: "Broker", width: 90, cell: (b) => <RowLink href={here({ open: `${b.id}` })}>{`Broker ${b.id}`}</RowLink> },
-            { title: "State", width: 90, cell: (b) => <State is={b.state} /> },
+            { title: "State", width: 90, cell: (b) => <State is={stateOf(b)} /> },
             !open && { title: "Address", mono: true, cell: (b) => b.address },
             { title: "Leaders", width: 76, number: true, cell: (b) => count(b.leaders) },
             { title: "Replicas", width: 76, number: true, cell: (b) => count(b.replicas) },
@@ -169,11 +202,12 @@ function Nodes({ brokers }: { brokers?: Broker[] }) {
             <>
               <Action label="Log level" form={(close) => <LogLevel broker={open.id} close={close} />} />
               <Action label="Drain" form={(close) => <Moving broker={open.id} close={close} />} />
+              {open.drained && <Action label="Undrain" form={(close) => <Undrain broker={open.id} close={close} />} />}
               <a href={here({ tab: "config", broker: `${open.id}`, open: "" })}>Settings</a>
             </>
           }
         >
-          <Facts of={{ State: <State is={open.state} />, Address: open.address, Rack: open.rack }} />
+          <Facts of={{ State: <State is={stateOf(open)} />, Address: open.address, Rack: open.rack }} />
           {open.directories.map((d) => (
             <>
               <h3>{d.path}</h3>
@@ -216,7 +250,7 @@ function Quorum() {
 }
 
 function Moves() {
-  const moves = usePoll<{ rows: Move[]; report: string; running: boolean }>("moves", 1000);
+  const moves = usePoll<{ rows: Move[]; report: string; running: boolean; throttle: Figure }>("moves", 1000);
   const cancel = (close: () => void) => (
     <Form
       title="Cancel all moves"
@@ -235,7 +269,13 @@ function Moves() {
       <Failure of={moves} />
       {moves.data?.report && <Notice>{moves.data.report}</Notice>}
       <div class="bar">
-        {(moves.data?.running || !!moves.data?.rows.length) && <Action label="Cancel all moves" form={cancel} />}
+        {!!moves.data?.rows.length && (
+          <span>{bytes(sum(moves.data.rows.map((m) => m.bytes)))} to copy for the moves under way.</span>
+        )}
+        {!!moves.data?.throttle && <span>Throttled to {bytes(moves.data.throttle)}/s.</span>}
+        {(moves.data?.running || !!moves.data?.rows.length || !!moves.data?.throttle) && (
+          <Action label="Cancel all moves" form={cancel} />
+        )}
       </div>
       <MoveTable rows={moves.data?.rows} empty="No replica is being moved." />
     </>
@@ -299,7 +339,7 @@ function Transactions() {
             cell: (t) => <a href={recordLink(t.topic, t.partition, t.offset)}>{`${t.topic}-${t.partition} at ${t.offset}`}</a>,
           },
           { title: "Producer id", number: true, cell: (t) => String(t.producer) },
-          { title: "Last write", cell: (t) => time(t.last_ms) },
+          { title: "Last write (UTC)", cell: (t) => time(t.last_ms) },
           {
             title: "End it",
             width: 80,

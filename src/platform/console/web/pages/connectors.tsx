@@ -1,11 +1,23 @@
 // Connectors, their tasks and errors, and a form that is made from the keys of the plug-in.
 import { useState } from "preact/hooks";
 import { call, change, pathOf, readData, usePoll, withQuery, writeJson } from "../lib/api";
-import { command, count, indented, named, piped, secretSetting, unknown } from "../lib/format";
+import {
+  command,
+  count,
+  indented,
+  moment,
+  named,
+  numberProblem,
+  piped,
+  plainNumber,
+  plural,
+  secretSetting,
+  unknown,
+} from "../lib/format";
 import { go, link, param, recordLink } from "../lib/location";
-import { type Connector, healthOf, lagOf, useSession } from "../lib/shapes";
-import { Action, Check, type Close, Field, Form, pairsOf, useAttempt } from "../parts/form";
-import { Facts, Failure, JsonText, Nothing, Notice, Page, Search, State, Tabs } from "../parts/layout";
+import { type Connector, groupOf, healthOf, lagOf, useSession } from "../lib/shapes";
+import { Action, Check, type Close, Field, Form, pairsOf, useAttempt, usePreview } from "../parts/form";
+import { Facts, Failure, JsonText, Nothing, Notice, Page, Search, State, Tabs, announce } from "../parts/layout";
 import { RowLink, Table } from "../parts/table";
 
 type Config = Record<string, string>;
@@ -30,14 +42,10 @@ interface Key {
 }
 
 const shortName = (plugin: string | null) => plugin?.split(".").at(-1) ?? unknown;
-const verificationText = (v: NonNullable<Connector["verification"]>) =>
-  ({
-    RUNNING: "is running",
-    EQUAL: `${v.equal} keys are equal, and none differs`,
-    DIFFERENT: `${v.different} keys differ`,
-    INCONCLUSIVE: "not everything could be compared",
-    FAILED: `has failed: ${v.error}`,
-  })[v.state] + ` (${new Date(v.time_ms).toLocaleString()})`;
+const kindOf = (plugin: Plugin, all: Plugin[]) =>
+  all.some((other) => other !== plugin && shortName(other.class) === shortName(plugin.class))
+    ? plugin.class
+    : shortName(plugin.class);
 const topicLinks = (names: string[]) =>
   names.map((name) => (
     <a class="tag" href={link("topics", name)}>
@@ -99,12 +107,15 @@ function Edit({ name: known, config: stored, close }: Close & { name?: string; c
   };
   const save = async () =>
     (await validate())
-      ? change(known ? "PUT" : "POST", pathOf("connectors", name), body).then(() => go(link("connectors", name)))
+      ? change(known ? "PUT" : "POST", pathOf("connectors", name), { ...body, seen: stored }).then(() =>
+          go(link("connectors", name)),
+        )
       : "stay";
-  const isSecret = (key: string) => declared.some((k) => k.name === key && k.type === "PASSWORD") || stored?.[key] === "[hidden]";
+  // The server knows what is secret. Until it has answered, everything may be.
+  const shownSettings = usePreview<Config>("plugins/check", plugin ? body : null);
   const words = Object.entries(body.config)
     .filter(([key, value]) => stored?.[key] !== value)
-    .flatMap(([key, value]) => ["--set", isSecret(key) ? secretSetting(key) : `${key}=${value}`]);
+    .flatMap(([key, value]) => ["--set", shownSettings.data?.[key] === value ? `${key}=${value}` : secretSetting(key)]);
   const removed = Object.keys(stored ?? {}).filter((key) => key !== "name" && !(key in body.config));
   return (
     <Form
@@ -112,7 +123,7 @@ function Edit({ name: known, config: stored, close }: Close & { name?: string; c
       verb={known ? "Save" : "Create"}
       wide
       close={close}
-      disabled={!plugin}
+      disabled={!shownSettings.data && !shownSettings.error}
       submit={save}
       others={{ Validate: validate }}
       command={
@@ -138,7 +149,7 @@ function Edit({ name: known, config: stored, close }: Close & { name?: string; c
             hint={withoutMarkdown(entry?.summary ?? "")}
             options={{
               "": "Choose…",
-              ...Object.fromEntries(plugins.data?.map((p) => [p.class, `${shortName(p.class)} (${p.type})`]) ?? []),
+              ...Object.fromEntries(plugins.data?.map((p) => [p.class, `${kindOf(p, plugins.data!)} (${p.type})`]) ?? []),
             }}
           />
         </div>
@@ -240,18 +251,21 @@ function EditOffset({ name, of, isSink, close }: Close & { name: string; of: Sto
   let body: unknown;
   try {
     body = {
-      offsets: [{ partition: readData(of.partition), offset: isSink ? { kafka_offset: readData(text) } : readData(text) }],
+      offsets: [
+        { partition: readData(of.partition), offset: isSink ? { kafka_offset: readData(plainNumber(text)) } : readData(text) },
+      ],
     };
   } catch {
     // The field says so.
   }
+  const problem = isSink ? numberProblem(text || "none") : body ? undefined : "This is not JSON.";
   return (
     <Form
       title="Change the offset"
       verb="Change"
       confirm={name}
       close={close}
-      disabled={!body}
+      disabled={!!problem}
       submit={() => change("PATCH", pathOf("connectors", name, "/offsets"), body)}
       command={piped(writeJson(body), command("connect", "offsets", named(name), "--alter", "-"))}
     >
@@ -266,7 +280,7 @@ function EditOffset({ name, of, isSink, close }: Close & { name: string; of: Sto
             ? "The sink continues with the record at this offset. It never stores the records that it skips."
             : "The source continues after this position."
         }
-        problem={body ? undefined : isSink ? "An offset is a number." : "This is not JSON."}
+        problem={problem}
       />
     </Form>
   );
@@ -352,6 +366,53 @@ function Verify({ name, close }: Close & { name: string }) {
   );
 }
 
+function Verification({ name, of: v }: { name: string; of: NonNullable<Connector["verification"]> }) {
+  const outcome = {
+    RUNNING: "is running",
+    EQUAL: `found ${plural(v.equal ?? 0, "equal key")}, and none that differs`,
+    DIFFERENT: `found ${plural(v.different ?? 0, "key that differs", "keys that differ")}`,
+    INCONCLUSIVE: "could not compare everything",
+    FAILED: `has failed: ${v.error?.replace(/\.$/, "")}`,
+  }[v.state];
+  const forget = (close: () => void) => (
+    <Form
+      title={v.state === "RUNNING" ? "Cancel the verification" : "Forget the result"}
+      verb="Yes"
+      close={close}
+      submit={() => change("DELETE", pathOf("connectors", name, "/verification"))}
+      command={command("connect", "verify", named(name), "--cancel")}
+    />
+  );
+  return (
+    <>
+      <Notice tone={v.state === "DIFFERENT" ? "bad" : v.state === "FAILED" || v.state === "INCONCLUSIVE" ? "warn" : ""}>
+        The verification of {moment(v.time_ms)} {outcome}.{" "}
+        {v.repaired !== null &&
+          `The repair sent ${plural(v.repaired, "key")} again${v.different ? ", which was not enough" : ""}. `}
+        {v.different && v.differences === undefined
+          ? "The keys are shown only to users who may read all of the connector's topics. "
+          : ""}
+        <Action label={v.state === "RUNNING" ? "Cancel it" : "Forget it"} kind="plain" form={forget} />
+        {v.notes?.slice(0, 5).map((note) => (
+          <p>{note}</p>
+        ))}
+      </Notice>
+      {!!v.differences?.length && (
+        <Table
+          label="Keys that differ"
+          rows={v.differences}
+          columns={[
+            { title: "Table", cell: (d) => d.table },
+            { title: "Key", mono: true, cell: (d) => d.key },
+            { title: "Problem", width: 90, cell: (d) => d.problem },
+            { title: "Columns", cell: (d) => d.columns?.join(", ") },
+          ]}
+        />
+      )}
+    </>
+  );
+}
+
 export function ConnectorPage({ name }: { name: string }) {
   const found = usePoll<Described>(pathOf("connectors", name), 2000);
   const { attempt, busy, notice } = useAttempt();
@@ -367,6 +428,13 @@ export function ConnectorPage({ name }: { name: string }) {
         {verb}
       </button>
     );
+  const group = c?.type === "sink" ? groupOf({ ...c, name }) : undefined;
+  const leftover = group && (
+    <>
+      The offsets of {name} stay in <a href={link("groups", group)}>the group {group}</a>. Delete it if the connector will not
+      return.
+    </>
+  );
   const remove = (close: () => void) => (
     <Form
       title="Delete the connector"
@@ -374,12 +442,11 @@ export function ConnectorPage({ name }: { name: string }) {
       confirm={name}
       close={close}
       command={command("connect", "delete", named(name))}
-      submit={() => change("DELETE", pathOf("connectors", name)).then(() => go("connectors"))}
+      submit={() => change("DELETE", pathOf("connectors", name)).then(() => (go("connectors"), announce(leftover)))}
     >
       <p>Its offsets stay, so a new connector of this name continues where it has stopped.</p>
     </Form>
   );
-  const group = c?.type === "sink" ? (c.group ?? `connect-${name}`) : undefined;
   return (
     <Page
       title={name}
@@ -421,18 +488,12 @@ export function ConnectorPage({ name }: { name: string }) {
                     <Trace text={trace!} />
                   ))}
                 {["waiting", "skipping"].includes(healthOf(c).state) && <Notice tone="warn">{healthOf(c).reason}</Notice>}
-                {c.verification?.state === "DIFFERENT" && (
-                  <Notice tone="bad">
-                    The tables and the topics differ. <code>millrace connect verify --last</code> lists the keys, and{" "}
-                    <code>--repair</code> sends them again.
-                  </Notice>
-                )}
+                {c.verification && <Verification name={name} of={c.verification} />}
                 <Facts
                   of={{
                     Topics: c.topics.length ? topicLinks(c.topics) : "none used yet",
                     Group: group && <a href={link("groups", group)}>{group}</a>,
                     "Dead letters": c.dead_letters && topicLinks([c.dead_letters]),
-                    Verification: c.verification && verificationText(c.verification),
                   }}
                 />
                 <Table

@@ -1,7 +1,7 @@
 // The graph of connectors, topics, queries and groups. Every edge is a fact that a service or a broker has reported, so
 // plain producers, which nobody records, are not in it.
 import { useEffect, useState } from "preact/hooks";
-import { usePoll, withQuery } from "../lib/api";
+import { type Polled, usePoll, withQuery } from "../lib/api";
 import { compact, count, rate } from "../lib/format";
 import { here, link, param, setParams } from "../lib/location";
 import {
@@ -11,6 +11,7 @@ import {
   type Listed,
   type SqlCatalog,
   type TopicRow,
+  groupOf,
   healthOf,
   queriesOf,
   sourcesOf,
@@ -36,7 +37,7 @@ export interface FlowEdge {
   from: string;
   to: string;
   rate?: number | null;
-  lag?: number;
+  lag?: number | null;
 }
 
 function graphOf(topics: TopicRow[], groups: GroupRow[], connectors: Connector[], catalog?: SqlCatalog) {
@@ -70,7 +71,7 @@ function graphOf(topics: TopicRow[], groups: GroupRow[], connectors: Connector[]
       reads(
         id,
         c.topics.filter((name) => name !== c.dead_letters),
-        c.group ?? `connect-${c.name}`,
+        groupOf(c),
       );
     writes(id, c.type !== "sink" ? c.topics : c.dead_letters ? [c.dead_letters] : []);
   }
@@ -139,9 +140,9 @@ function Drawing({ nodes, edges }: { nodes: FlowNode[]; edges: FlowEdge[] }) {
                   {rate(edge.rate)}
                 </text>
               )}
-              {!!edge.lag && (
+              {(edge.lag === null || !!edge.lag) && (
                 <text x={at.x} y={at.y + 16}>
-                  lag {compact(edge.lag)}
+                  lag {edge.lag ? compact(edge.lag) : "unknown"}
                 </text>
               )}
             </g>
@@ -188,16 +189,17 @@ export function Flow() {
   const centre = focus || (all.nodes.length > nodesMax ? all.edges[0]?.from : "");
   const near = centre ? around(centre, all.edges) : new Set(all.nodes.map((n) => n.id));
   const nodes = all.nodes.filter((n) => near.has(n.id));
-  const counted = (...kinds: string[]) => count(all.nodes.filter((n) => kinds.includes(n.kind)).length);
+  const counted = (kind: string, part: Polled<unknown>) =>
+    count(part.error ? null : all.nodes.filter((n) => n.kind === kind).length);
   return (
     <Page
       title="Flow"
       figures={{
-        Sources: counted("source"),
-        Topics: counted("topic"),
-        Queries: counted("query"),
-        Sinks: counted("sink"),
-        "Other groups": counted("group"),
+        Sources: counted("source", connectors),
+        Topics: counted("topic", topics),
+        Queries: counted("query", catalog),
+        Sinks: counted("sink", connectors),
+        "Other groups": counted("group", groups),
       }}
     >
       <div class="bar">
@@ -212,7 +214,7 @@ export function Flow() {
         <Switch name="large">Full size</Switch>
         {focus && <a href={here({ around: "" })}>Show everything</a>}
       </div>
-      {[topics, connectors, catalog].map((part) => (
+      {[topics, groups, connectors, catalog].map((part) => (
         <Failure of={part} />
       ))}
       {nodes
@@ -229,7 +231,9 @@ export function Flow() {
         {nodes.length > 0 ? (
           <Drawing nodes={nodes} edges={all.edges.filter((e) => near.has(e.from) && near.has(e.to))} />
         ) : (
-          groups.data && (
+          groups.data &&
+          !connectors.error &&
+          !catalog.error && (
             <Empty>Nothing flows here yet. Connectors, queries and groups appear with the topics that they read and write.</Empty>
           )
         )}

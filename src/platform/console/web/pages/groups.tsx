@@ -2,7 +2,20 @@
 import type { ComponentChildren as Children } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { type Long, type Polled, change, pathOf, readData, usePoll } from "../lib/api";
-import { command, count, duration, named, rate, sum, unknown } from "../lib/format";
+import {
+  command,
+  count,
+  duration,
+  named,
+  numberProblem,
+  parseTime,
+  plainNumber,
+  rate,
+  sum,
+  timeExample,
+  timeProblem,
+  unknown,
+} from "../lib/format";
 import { go, link, recordLink } from "../lib/location";
 import type { GroupRow, Groups, Series } from "../lib/shapes";
 import { Action, type Close, Field, Form, useFields, usePreview } from "../parts/form";
@@ -93,7 +106,7 @@ export function GroupsPage() {
         Groups: count(data?.groups),
         "With members": count(data?.active),
         Empty: count(data && data.groups - data.active),
-        "With a lag": count(data?.behind),
+        "With a lag": count(data?.unmeasured || data?.silent.length ? null : data?.behind),
       }}
     >
       <div class="bar">
@@ -114,17 +127,16 @@ function Reset({ name, group, skips, close }: Close & { name: string; group: Gro
     number: skips ? "1" : "",
     time: "",
   });
-  const value = { time: form.time && String(new Date(form.time).getTime()), offset: form.number, shift: form.number }[form.to];
-  const preview = usePreview<Row[]>(
-    pathOf("groups", name, "/preview"),
-    value === "" || value === "-" ? null : { ...form, value },
-  );
+  const input = { time: form.time, offset: form.number, shift: form.number }[form.to]?.trim();
+  const problem = input && (form.to === "time" ? timeProblem(input) : numberProblem(input, form.to === "shift"));
+  const value = input && (form.to === "time" ? String(parseTime(input)) : plainNumber(input));
+  const preview = usePreview<Row[]>(pathOf("groups", name, "/preview"), value === "" || problem ? null : { ...form, value });
   const [typed, setTyped] = useState<Record<string, string>>({});
   useEffect(() => setTyped({}), [form]);
   const placeOf = (row: Row) => `${row.topic}:${row.partition}`;
-  const offsetOf = (row: Row) => (typed[placeOf(row)] ?? String(row.to)).trim();
+  const offsetOf = (row: Row) => plainNumber(typed[placeOf(row)] ?? String(row.to));
   const chosen = preview.data?.filter(offsetOf) ?? [];
-  const isValid = chosen.length > 0 && chosen.every((row) => /^(0|[1-9]\d*)$/.test(offsetOf(row)));
+  const badOffset = chosen.map((row) => numberProblem(offsetOf(row))).find(Boolean);
   const partitions = group.partitions.filter((p) => !form.topic || p.topic === form.topic).map((p) => `${p.partition}`);
   return (
     <Form
@@ -132,7 +144,7 @@ function Reset({ name, group, skips, close }: Close & { name: string; group: Gro
       verb="Reset"
       wide
       close={close}
-      disabled={!isValid}
+      disabled={chosen.length === 0 || !!badOffset}
       submit={() =>
         change("PUT", pathOf("groups", name, "/offsets"), {
           offsets: chosen.map((row) => ({ ...row, to: readData(offsetOf(row)) })),
@@ -151,7 +163,8 @@ function Reset({ name, group, skips, close }: Close & { name: string; group: Gro
         <Field
           label="Topic"
           options={{ "": "All topics", ...Object.fromEntries(group.partitions.map((p) => [p.topic, p.topic])) }}
-          {...bind("topic")}
+          value={form.topic}
+          set={(topic) => (bind("topic").set(topic), bind("partition").set(""))}
         />
         <Field
           label="Partition"
@@ -172,9 +185,11 @@ function Reset({ name, group, skips, close }: Close & { name: string; group: Gro
           {...bind("to")}
         />
         {form.to === "time" ? (
-          <Field label="Time" type="datetime-local" {...bind("time")} />
+          <Field label="Time (UTC)" placeholder={timeExample} problem={problem} {...bind("time")} />
         ) : (
-          value !== undefined && <Field label={form.to === "shift" ? "Number of offsets" : "Offset"} {...bind("number")} />
+          value !== undefined && (
+            <Field label={form.to === "shift" ? "Number of offsets" : "Offset"} problem={problem} {...bind("number")} />
+          )
         )}
       </div>
       {preview.error && <Notice tone="bad">{preview.error}</Notice>}
@@ -200,6 +215,7 @@ function Reset({ name, group, skips, close }: Close & { name: string; group: Gro
           { title: "End", minor: true, number: true, cell: (r) => count(r.end) },
         ]}
       />
+      {badOffset && <Notice tone="bad">{badOffset}</Notice>}
       <p class="dim">You can type an offset for each partition. A partition with an empty field is not changed.</p>
     </Form>
   );
@@ -229,7 +245,14 @@ const Lags = ({ name, group }: { name: string; group: Group }) => (
         {
           title: "Reason",
           width: 116,
-          cell: (p) => (p.reason === null ? <span class="dim">watching…</span> : <State is={p.reason || "keeping up"} />),
+          cell: (p) =>
+            p.end === null ? (
+              <State is="unavailable" />
+            ) : p.reason === null ? (
+              <span class="dim">watching…</span>
+            ) : (
+              <State is={p.reason || "keeping up"} />
+            ),
         },
         { title: "Lag", width: 70, number: true, cell: (p) => count(p.lag) },
         {
@@ -266,7 +289,8 @@ const Lags = ({ name, group }: { name: string; group: Group }) => (
 export function GroupPage({ name }: { name: string }) {
   const found = usePoll<Group>(pathOf("groups", name));
   const group = found.data;
-  const lag = sum(group?.partitions.map((p) => p.lag) ?? []);
+  const committed = group?.partitions.filter((p) => p.committed !== null) ?? [];
+  const lag = committed.length > 0 && !found.error ? sum(committed.map((p) => p.lag)) : null;
   const waits = group?.partitions.flatMap((p) => p.lag_ms ?? []) ?? [];
   const remove = (close: () => void) => (
     <Form

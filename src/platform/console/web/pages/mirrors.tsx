@@ -1,30 +1,42 @@
 // Mirrors: how far each topic is behind its source, and the planned switch.
 import type { ComponentChildren as Children } from "preact";
-import { type Long, change, pathOf, usePoll } from "../lib/api";
-import { command, count, duration, named, option, sum, unknown } from "../lib/format";
+import { change, pathOf, usePoll } from "../lib/api";
+import { command, count, duration, named, option, plural, sum } from "../lib/format";
 import { link } from "../lib/location";
+import type { Mirror } from "../lib/shapes";
 import { Action, type Close, Field, Form, useFields } from "../parts/form";
 import { Empty, Failure, Notice, Page, State } from "../parts/layout";
 import { RowLink, Table } from "../parts/table";
 
-interface Mirror {
-  name: string;
-  source: string;
-  state: string;
-  problem: string;
-  notes: string[];
-  topics: { name: string; state: string; partitions: number; lag: Long | null; lag_ms: number | null; problem: string }[];
-}
-
 const useMirrors = () => usePoll<Mirror[]>("mirrors");
-const lagOf = ({ topics }: Mirror) => (topics.some((t) => t.lag !== null) ? count(sum(topics.map((t) => t.lag))) : unknown);
-const problemOf = (mirror: Mirror) => mirror.problem || mirror.topics.find((topic) => topic.problem)?.problem;
+const copiesOf = (mirror: Mirror) => mirror.topics.filter((topic) => !topic.ended);
+const lagOf = (mirror: Mirror) => count(copiesOf(mirror).length > 0 ? sum(copiesOf(mirror).map((topic) => topic.lag)) : null);
+const problemsOf = ({ problem, topics }: Mirror) => [
+  ...(problem ? [problem] : []),
+  ...topics.filter((topic) => topic.problem).map((topic) => `${topic.name}: ${topic.problem}`),
+];
+
+/** A mirror is "following" only if all its topics are. */
+function stateOf(mirror: Mirror) {
+  if (mirror.problem || copiesOf(mirror).some((topic) => topic.problem)) return "failing";
+  const others = copiesOf(mirror).filter((topic) => topic.state !== mirror.state);
+  if (mirror.state !== "following" || others.length === 0) return mirror.state;
+  return `${plural(others.filter((topic) => topic.state === others[0].state).length, "topic")} ${others[0].state}`;
+}
 
 export function Mirrors() {
   const mirrors = useMirrors();
   return (
     <Page title="Mirrors">
       <Failure of={mirrors} />
+      {mirrors.data?.map(
+        (m) =>
+          problemsOf(m).length > 0 && (
+            <Notice tone="warn">
+              <a href={link("mirrors", m.name)}>{m.name}</a>: {problemsOf(m)[0]}
+            </Notice>
+          ),
+      )}
       <Table
         label="Mirrors"
         rows={mirrors.data}
@@ -36,10 +48,9 @@ export function Mirrors() {
         columns={[
           { title: "Mirror", cell: (m) => <RowLink href={link("mirrors", m.name)}>{m.name}</RowLink> },
           { title: "Source", minor: true, cell: (m) => m.source },
-          { title: "State", width: 120, cell: (m) => <State is={m.state} /> },
+          { title: "State", width: 140, cell: (m) => <State is={stateOf(m)} /> },
           { title: "Topics", width: 80, number: true, minor: true, cell: (m) => count(m.topics.length) },
           { title: "Lag", width: 110, number: true, cell: lagOf },
-          { title: "Problem", cell: problemOf },
         ]}
       />
     </Page>
@@ -88,12 +99,15 @@ export function MirrorPage({ name }: { name: string }) {
     <Page
       title={name}
       parent="Mirrors"
-      badge={mirror && <State is={mirror.state} />}
+      badge={mirror && <State is={stateOf(mirror)} />}
       actions={mirror && actions}
       figures={mirror && { Source: mirror.source, Topics: count(mirror.topics.length), Lag: lagOf(mirror) }}
     >
       <Failure of={mirrors} />
-      {mirror?.problem && <Notice tone="bad">{mirror.problem}</Notice>}
+      {mirror &&
+        problemsOf(mirror)
+          .slice(0, 5)
+          .map((problem) => <Notice tone="bad">{problem}</Notice>)}
       {mirror?.notes.slice(-5).map((note) => (
         <Notice>{note}</Notice>
       ))}
@@ -110,7 +124,7 @@ export function MirrorPage({ name }: { name: string }) {
             { title: "Partitions", width: 90, number: true, minor: true, cell: (t) => count(t.partitions) },
             { title: "Lag", width: 110, number: true, cell: (t) => count(t.lag) },
             { title: "Behind", width: 90, number: true, minor: true, cell: (t) => duration(t.lag_ms) },
-            { title: "Problem", cell: (t) => t.problem },
+            { title: "Problem", minor: true, cell: (t) => t.problem },
           ]}
         />
       )}

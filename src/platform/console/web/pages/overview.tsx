@@ -1,6 +1,6 @@
 // One sentence on health, then what is wrong; traffic, the largest lags, and the addresses for clients.
-import { usePoll, withQuery } from "../lib/api";
-import { bytes, command, count, duration, plural, rate, unknown } from "../lib/format";
+import { type Polled, usePoll, withQuery } from "../lib/api";
+import { command, count, duration, plural, rate, unknown } from "../lib/format";
 import { link } from "../lib/location";
 import {
   type Cluster,
@@ -9,6 +9,7 @@ import {
   type Series,
   type SqlCatalog,
   queriesOf,
+  groupOf,
   healthOf,
   lagOf,
   useSession,
@@ -19,59 +20,34 @@ import { Chart } from "../parts/widgets";
 import { GroupLink, trendOf } from "./groups";
 
 type Problem = [state: string, what: string, why: string, href: string];
-const some = (names: string[]) => names.slice(0, 3).join(", ") + (names.length > 3 ? " and more" : "");
 
-function problemsOf(cluster: Cluster): Problem[] {
-  const all: Problem[] = [];
-  const troubled = "topics?sort=trouble&desc=true&internal=true";
-  for (const { id, state, directories } of cluster.brokers) {
-    const href = `brokers?open=${id}`;
-    if (state === "fenced")
-      all.push([state, `Broker ${id} is down`, "The controller gets no heartbeats. Start it, or check its network.", href]);
-    if (state === "silent")
-      all.push([
-        state,
-        `Broker ${id} does not answer`,
-        "It may have just stopped, or the console cannot reach its address.",
-        href,
-      ]);
-    for (const { path, state, free } of directories) {
-      if (state === "full")
-        all.push([
-          state,
-          `${path} on broker ${id} refuses writes`,
-          `${bytes(free)} are free. Shorten a retention, or add space.`,
-          href,
-        ]);
-      if (state === "failed")
-        all.push([state, `${path} on broker ${id} has failed`, "Its replicas are offline. Check the disk.", href]);
-    }
-  }
-  if (cluster.leaderless)
-    all.push([
-      "offline",
-      `${plural(cluster.leaderless, "partition")} without a leader`,
-      "They cannot be read or written until a replica in sync returns.",
-      troubled,
-    ]);
-  if (cluster.refusing.length)
-    all.push([
-      "unavailable",
-      `Writes with acks=all are refused: ${some(cluster.refusing)}`,
-      "Fewer replicas are in sync than min.insync.replicas requires.",
-      troubled,
-    ]);
-  if (cluster.damaged.length)
-    all.push(["failed", `Damaged replicas: ${some(cluster.damaged)}`, "Their broker runs, but cannot serve them.", troubled]);
-  if (cluster.under_replicated)
-    all.push([
-      "under-replicated",
-      `${plural(cluster.under_replicated, "partition")} with a replica out of sync`,
-      "They catch up when their broker is back.",
-      troubled,
-    ]);
-  return all;
-}
+const troubledTopics = "topics?sort=trouble&desc=true&internal=true";
+/** By the kind of a problem: its word, and the page that has more. A kind that is not here is still shown. */
+const kinds: Record<string, [state: string, href?: string]> = {
+  no_quorum: ["unavailable", "brokers?tab=quorum"],
+  no_controller: ["unavailable"],
+  fenced: ["fenced"],
+  silent: ["silent"],
+  storage_failed: ["failed"],
+  partitions_offline: ["offline", troubledTopics],
+  leaderless: ["offline", troubledTopics],
+  refusing_writes: ["unavailable"],
+  under_min_isr: ["unavailable", troubledTopics],
+  damaged: ["failed", troubledTopics],
+  under_replicated: ["under-replicated", troubledTopics],
+  tiering_failing: ["failing", "backups"],
+  mirror_failing: ["failing", "mirrors"],
+  throttle_left: ["warning", "brokers?tab=moves"],
+};
+
+const problemsOf = (cluster: Cluster) =>
+  cluster.problems.map(({ kind, node, what, why }): Problem => {
+    const [state, href] = kinds[kind] ?? ["warning"];
+    return [state, what, why, href ?? withQuery("brokers", { tab: "brokers", open: node })];
+  });
+
+const useHealth = (service: "registry" | "connect" | "sql") =>
+  usePoll<{ problem: string }>(useSession()[service] && `health/${service}`, 5000);
 
 function FirstSteps() {
   return (
@@ -101,27 +77,29 @@ export function Overview() {
   const groups = usePoll<Groups>("groups?sort=lag&desc=true&limit=6");
   const connectors = usePoll<Connector[]>(session.connect && "connectors", 5000);
   const catalog = usePoll<SqlCatalog>(session.sql && "sql/queries", 5000);
-  const subjects = usePoll(session.registry && "subjects?limit=0", 10_000);
+  const [registry, connect, sql] = [useHealth("registry"), useHealth("connect"), useHealth("sql")];
 
-  const problems = cluster.data ? problemsOf(cluster.data) : [];
-  for (const [name, { error }, href] of [
-    ["The registry", subjects, "schemas"],
-    ["Connect", connectors, "connectors"],
-    ["SQL", catalog, "sql"],
+  const problems = cluster.data && !cluster.error ? problemsOf(cluster.data) : [];
+  for (const [name, { data, error, denied }, href] of [
+    ["The registry", registry, "schemas"],
+    ["Connect", connect, "connectors"],
+    ["SQL", sql, "sql"],
   ] as const) {
-    if (/^(No answer|HTTP 5|Too many calls)/.test(error ?? ""))
-      problems.push(["unavailable", `${name} does not answer`, error!, href]);
+    // A connector that has skipped records is listed below, with its name.
+    const isListed = href === "connectors" && connectors.data?.some((c) => healthOf(c).state === "skipping");
+    if (error && !denied) problems.push(["unavailable", `${name} does not answer`, error, href]);
+    else if (data?.problem && !isListed) problems.push(["degraded", `${name} has a problem`, data.problem, href]);
   }
   const explained = new Set<string>(); // the groups of connectors and queries that are listed already
   for (const c of connectors.data ?? []) {
     const { state, reason } = healthOf(c);
     if (!reason) continue;
-    const what =
-      { failed: "has failed", waiting: "is waiting", differs: "has wrong data", skipping: "has skipped records" }[state] ??
-      "could not be verified";
+    const what = { failed: "has failed", waiting: "is waiting", differs: "has wrong data", skipping: "has skipped records" }[
+      state
+    ];
     const lag = lagOf(c) ? `, with a lag of ${count(lagOf(c))}` : "";
     problems.push([state, `Connector ${c.name} ${what}${lag}`, reason, link("connectors", c.name)]);
-    if (state === "failed" || state === "waiting") explained.add(c.group ?? `connect-${c.name}`);
+    if (state === "failed" || state === "waiting") explained.add(groupOf(c));
   }
   for (const q of queriesOf(catalog.data).filter((q) => q.state === "ERROR"))
     problems.push([
@@ -130,7 +108,11 @@ export function Overview() {
       q.queryErrors.at(-1)?.errorMessage ?? "",
       withQuery("sql", { tab: "queries", open: q.id }),
     ]);
-  for (const g of groups.data?.growing.filter((g) => !explained.has(g.name)) ?? [])
+  const growing = groups.data?.growing.filter((g) => !explained.has(g.name)) ?? [];
+  const abandoned = growing.filter(
+    (g) => g.members === 0 && g.name.startsWith("connect-") && connectors.data?.every((c) => groupOf(c) !== g.name),
+  );
+  for (const g of growing.filter((g) => !abandoned.includes(g)))
     problems.push([
       "growing",
       `The lag of ${g.name} only grows, and is ${count(g.lag)} now`,
@@ -138,11 +120,18 @@ export function Overview() {
       link("groups", g.name),
     ]);
   // "All is well" must not stand for what was not looked at.
-  const parts = { groups, ...(session.connect && { connectors }), ...(session.sql && { queries: catalog }) };
-  const isLoading = Object.values(parts).some((part) => !part.data && !part.error);
+  const parts: Record<string, Polled<unknown>> = {
+    groups,
+    ...(session.connect && { connectors }),
+    ...(session.sql && { queries: catalog }),
+  };
+  const asked = [...Object.values(parts), session.registry && registry, session.connect && connect, session.sql && sql];
+  const isLoading = groups.data?.surveyed_ms === 0 || asked.some((part) => part && !part.data && !part.error);
   const unchecked = Object.entries(parts).flatMap(([name, part]) =>
     part.error ? `The ${name} were not checked: ${part.error}` : [],
   );
+  unchecked.push(...(cluster.data?.unchecked ?? []));
+  if (groups.data?.unmeasured) unchecked.push(`The lag of ${plural(groups.data.unmeasured, "group")} is not known.`);
   if (groups.data?.silent.length) unchecked.push(`The groups of broker ${groups.data.silent.join(", ")} were not checked.`);
   const isEarly = groups.data && groups.data.behind > 0 && groups.data.watched_ms < groups.data.growth_ms;
 
@@ -163,9 +152,9 @@ export function Overview() {
         Brokers: cluster.data ? `${alive} of ${brokers.length}` : unknown,
         Topics: count(cluster.data?.topics),
         Partitions: count(cluster.data?.partitions),
-        Groups: count(groups.data?.groups),
-        Written: rate(traffic.data?.produced.values.at(-1)),
-        Read: rate(traffic.data?.consumed.values.at(-1)),
+        Groups: count(groups.data?.silent.length ? null : groups.data?.groups),
+        Written: rate(traffic.error ? null : traffic.data?.produced.values.at(-1)),
+        Read: rate(traffic.error ? null : traffic.data?.consumed.values.at(-1)),
       }}
     >
       <div class="cards" tabIndex={0} role="group" aria-label="State of the cluster">
@@ -191,6 +180,17 @@ export function Overview() {
           {unchecked.map((sentence) => (
             <p class="dim">{sentence}</p>
           ))}
+          {!!cluster.data?.moves && (
+            <p>
+              <a href="brokers?tab=moves">{plural(cluster.data.moves, "partition is", "partitions are")} being moved</a>
+              {brokers.map((b) => b.drained && b.replicas > 0 && `, to drain broker ${b.id}`)}.
+            </p>
+          )}
+          {abandoned.map((g) => (
+            <p class="dim">
+              The group {g.name} has no connector any more. <a href={link("groups", g.name)}>Delete it</a> if none will return.
+            </p>
+          ))}
           {isEarly && (
             <p class="dim">
               Lags have been watched for {duration(groups.data!.watched_ms)}. One that only grows is reported after{" "}
@@ -200,6 +200,7 @@ export function Overview() {
         </Card>
         {cluster.data?.topics === 0 && !session.user && <FirstSteps />}
         <Card title="Traffic" more={<span class="dim">offsets per second, without internal topics</span>}>
+          <Failure of={traffic} />
           {traffic.data && (
             <Chart label="Traffic" lines={{ Written: traffic.data.produced, "Read by groups": traffic.data.consumed }} />
           )}

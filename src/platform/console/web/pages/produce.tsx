@@ -1,16 +1,19 @@
-// Writing records: one from a form, or many from a file of JSON lines.
-import { useEffect, useRef, useState } from "preact/hooks";
-import { call, change, pathOf, readData, refresh, usePoll, writeJson } from "../lib/api";
-import { command, indented, named, piped, plural, shellWord } from "../lib/format";
-import type { Topic } from "../lib/shapes";
+// The form that writes one record, new or edited.
+import { useState } from "preact/hooks";
+import { type Long, change, pathOf, readData, usePoll, writeJson } from "../lib/api";
+import { command, count, indented, named, piped } from "../lib/format";
+import { recordLink } from "../lib/location";
+import { type Connector, type Topic, useSession } from "../lib/shapes";
 import { Check, type Close, Field, Form } from "../parts/form";
-import { Notice } from "../parts/layout";
+import { Notice, announce } from "../parts/layout";
 import { type KafkaRecord, type Part, deadLetterOf, isErrorHeader } from "./record";
 
 /** A key, a value or a header's value as it is in the form. */
 interface Draft {
   text: string;
   as: keyof typeof encodings;
+  /** The user has chosen `as`. Otherwise it follows the topic's schema. */
+  chosen?: boolean;
 }
 const encodings = {
   text: "Text",
@@ -72,7 +75,7 @@ function DraftFields({ label, draft, set, hasSchema, ...rest }: DraftProps) {
       <Field
         label={label}
         value={draft.text}
-        set={(text) => set({ text, as: draft.as !== "null" ? draft.as : hasSchema ? "plain" : "text" })}
+        set={(text) => set(draft.as === "null" ? { text, as: "text" } : { ...draft, text })}
         problem={problemOf(draft)}
         hint={draft.as === "schema" ? "In this JSON a decimal is a string of its bytes, not of its digits." : undefined}
         {...rest}
@@ -81,7 +84,7 @@ function DraftFields({ label, draft, set, hasSchema, ...rest }: DraftProps) {
         label={`${label} format`}
         options={Object.fromEntries(offered)}
         value={draft.as}
-        set={(as) => set({ text: as === "null" ? "" : draft.text, as: as as Draft["as"] })}
+        set={(as) => set({ text: as === "null" ? "" : draft.text, as: as as Draft["as"], chosen: true })}
       />
     </>
   );
@@ -128,12 +131,27 @@ function Headers({ headers, set }: { headers: HeaderDraft[]; set: (headers: Head
   );
 }
 
+/** What a part that the user has typed becomes in a topic with or without a schema for it. */
+function fitted(name: "key" | "value", draft: Draft, hasSchema: boolean): Draft {
+  if (draft.chosen || (draft.as !== "text" && draft.as !== "plain")) return draft;
+  return name === "key" && !draft.text ? { text: "", as: "null" } : { text: draft.text, as: hasSchema ? "plain" : "text" };
+}
+
 /** With `record`, everything that the user does not change keeps its bytes. A dead letter goes back to its origin. */
 export function Produce({ topic, record, close }: Close & { topic: Topic; record?: KafkaRecord }) {
   const origin = record && deadLetterOf(record);
-  const home = origin ?? { topic: topic.name, partition: record?.partition };
-  const [target, setTarget] = useState(home.topic);
-  const examples = usePoll<{ key?: string; value?: string }>(!!target && pathOf("topics", target, "/examples"), Infinity).data;
+  const connectors = usePoll<Connector[]>(!!record && !origin && useSession().connect && "connectors", Infinity);
+  const isAsking = !!record && !origin && !!useSession().connect && !connectors.data && !connectors.error;
+  const isStray =
+    record &&
+    !origin &&
+    (record.headers.some((h) => isErrorHeader(h.key)) || connectors.data?.some((c) => c.dead_letters === topic.name));
+  const home = origin ?? (isStray ? { topic: "", partition: "" } : { topic: topic.name, partition: record?.partition });
+  const [typedTarget, setTarget] = useState<string>();
+  const target = typedTarget ?? home.topic;
+  const schemas = usePoll<{ key?: string; value?: string }>(!!target && pathOf("topics", target, "/examples"), Infinity);
+  const examples = schemas.data;
+  const [ignoresSchema, setIgnoresSchema] = useState(false);
   const [edited, setEdited] = useState<{ key?: Draft; value?: Draft; partition?: string }>({});
   const [headers, setHeaders] = useState(record?.headers.filter((h) => !isErrorHeader(h.key)).map(headerDraftOf) ?? []);
   const [keepsTime, setKeepsTime] = useState(false);
@@ -144,7 +162,8 @@ export function Produce({ topic, record, close }: Close & { topic: Topic; record
       : examples?.[name]
         ? { text: indented(examples[name]), as: "plain" }
         : { text: "", as: name === "key" ? "null" : "text" };
-  const [key, value] = [edited.key ?? initial("key"), edited.value ?? initial("value")];
+  const present = (name: "key" | "value") => (edited[name] ? fitted(name, edited[name], !!examples?.[name]) : initial(name));
+  const [key, value] = [present("key"), present("value")];
   // The other records of a new key are in another partition.
   const staysHome = target === home.topic && isSame(key, initial("key"));
   const partition = edited.partition ?? (staysHome ? String(home.partition ?? "") : "");
@@ -155,7 +174,9 @@ export function Produce({ topic, record, close }: Close & { topic: Topic; record
   const line = {
     ...membersOf("key", key, record?.key, keepsBytes("key")),
     ...membersOf("value", value, record?.value, keepsBytes("value")),
-    headers: headers.map((header) => ({ ...(header.stored ?? { key: header.name }), ...membersOf("value", header.value) })),
+    headers: headers
+      .filter((header) => header.stored || header.name || header.value.text)
+      .map((header) => ({ ...(header.stored ?? { key: header.name }), ...membersOf("value", header.value) })),
     partition: partition ? +partition : undefined,
     timestamp_ms: keepsTime ? record!.time : undefined,
   };
@@ -167,17 +188,30 @@ export function Produce({ topic, record, close }: Close & { topic: Topic; record
         setHeaders((old) => old.filter((header) => header.name !== schemaHeader(name)));
     },
   });
+  const submit = async () => {
+    const stored = await change<{ partition: number; offset: Long }>("POST", pathOf("topics", target, "/records"), {
+      records: [line],
+    });
+    announce(
+      <a href={recordLink(target, stored.partition, stored.offset)}>
+        Stored in {target}, partition {stored.partition}, at offset {count(stored.offset)}.
+      </a>,
+    );
+  };
+  const knowsSchema = !!examples || (!!schemas.error && ignoresSchema);
   return (
     <Form
       title={record ? "Edit and send" : "Produce a record"}
       verb="Send"
       wide
       close={close}
-      disabled={!target || !!badPartition || [key, value, ...headers.map((header) => header.value)].some(problemOf)}
-      submit={() => change("POST", pathOf("topics", target, "/records"), { records: [line] })}
+      disabled={
+        isAsking || !knowsSchema || !!badPartition || [key, value, ...headers.map((header) => header.value)].some(problemOf)
+      }
+      submit={submit}
       command={piped(
         writeJson(line),
-        command("produce", named(target), "--no-create", "--input", "json", !!partition && "--keep-partition"),
+        command("produce", named(target || "TOPIC"), "--no-create", "--input", "json", !!partition && "--keep-partition"),
       )}
     >
       <div class="pair">
@@ -185,7 +219,11 @@ export function Produce({ topic, record, close }: Close & { topic: Topic; record
           label="Topic"
           value={target}
           set={setTarget}
-          hint={origin && `This dead letter came from ${origin.topic}. The headers that describe its error are left out.`}
+          hint={
+            origin
+              ? `This dead letter came from ${origin.topic}. The headers that describe its error are left out.`
+              : isStray && "This dead letter does not say where it came from. Name the topic."
+          }
         />
         <Field
           label="Partition"
@@ -195,6 +233,15 @@ export function Produce({ topic, record, close }: Close & { topic: Topic; record
           problem={badPartition}
         />
       </div>
+      {target && !examples && !schemas.error && <p class="dim">Looking for the topic's schemas…</p>}
+      {schemas.error && (
+        <Notice tone="bad">
+          The topic's schemas are not known. {schemas.error}
+          <Check checked={ignoresSchema} set={setIgnoresSchema}>
+            Send it without a schema
+          </Check>
+        </Notice>
+      )}
       <div class="draft">
         <DraftFields label="Key" lines={key.text.includes("\n") ? 3 : 1} draft={key} {...draftProps("key")} />
       </div>
@@ -230,146 +277,6 @@ export function Produce({ topic, record, close }: Close & { topic: Topic; record
           Keep the record's timestamp
         </Check>
       )}
-    </Form>
-  );
-}
-
-/** The records of a file. As `millrace produce` does, it rejects offsets that fall within a partition. */
-function recordsOf(lines: string[], anyOrder: boolean) {
-  const lastOffsets = new Map<string, bigint>();
-  const read = (line: string, i: number) => {
-    try {
-      const record = readData(line);
-      if (!("value" in record)) throw new Error(record.error ?? "it has no member 'value'");
-      if (anyOrder || record.offset == null || record.partition == null) return record;
-      const [where, offset] = [`${record.topic} ${record.partition}`, BigInt(String(record.offset))];
-      if (offset < (lastOffsets.get(where) ?? offset))
-        throw new Error(
-          `offset ${offset} of partition ${record.partition} comes after offset ${lastOffsets.get(where)}, so an older value ` +
-            "could replace a newer one. Sort the lines, or accept any order.",
-        );
-      lastOffsets.set(where, offset);
-      return record;
-    } catch (error) {
-      throw new Error(`Nothing was sent. Line ${i + 1}: ${(error as Error).message}`);
-    }
-  };
-  return lines.flatMap((line, i) => {
-    if (!line.trim()) return [];
-    const record = read(line, i);
-    return { number: i + 1, text: writeJson(record), record, isStored: false };
-  });
-}
-type Line = ReturnType<typeof recordsOf>[0];
-
-/** Returns the new count. */
-const addTo = (counts: Map<string, number>, key: string, more: number) =>
-  counts.set(key, (counts.get(key) ?? 0) + more).get(key)!;
-
-/** Marks the lines that an `earlier` attempt has stored. That is safe only if the file is a corrected copy of the earlier one. */
-function markStored(lines: Line[], earlier: Line[]) {
-  const times = new Map<string, number>();
-  for (const line of earlier) if (line.isStored) addTo(times, line.text, 1);
-  for (const line of lines) line.isStored = addTo(times, line.text, -1) >= 0;
-  const firstUnsent = earlier.findIndex((line) => !line.isStored);
-  const beginsAlike = earlier.slice(0, firstUnsent).every((line, i) => line.text === lines[i]?.text);
-  if (!beginsAlike || [...times.values()].some((left) => left > 0))
-    throw new Error(
-      "Nothing was sent, because this file lacks some of the lines that are already stored. Choose a corrected copy of the whole " +
-        "file. To import all lines of this one, close the form and open it again.",
-    );
-  const unsentKeys = new Map<string, number>();
-  for (const { record, number, isStored } of lines) {
-    if (record.key == null) continue;
-    const key = writeJson(record.key);
-    if (!isStored) unsentKeys.set(key, number);
-    else if (unsentKeys.has(key))
-      throw new Error(
-        `Nothing was sent. Line ${number} is already stored and has the key of line ${unsentKeys.get(key)}, whose older value ` +
-          "would replace it. Remove the older line.",
-      );
-  }
-}
-
-export function Import({ topic, close }: Close & { topic: Topic }) {
-  const [file, setFile] = useState<File>();
-  const [keep, setKeep] = useState(false);
-  const [anyOrder, setAnyOrder] = useState(false);
-  const [currentTime, setCurrentTime] = useState(false);
-  const [sent, setSent] = useState(0);
-  const earlier = useRef<Line[]>([]);
-  const isClosed = useRef(false);
-  useEffect(() => () => void (isClosed.current = true), []);
-  const submit = async () => {
-    const bytes = await file!.arrayBuffer().catch(() => {
-      throw new Error("The file cannot be read. If you have changed it, choose it again.");
-    });
-    // File.text() would silently replace bytes that are not UTF-8.
-    const text = new TextDecoder("utf-8", { fatal: true }).decode(bytes);
-    const all = recordsOf(text.split("\n"), anyOrder);
-    markStored(all, earlier.current);
-    earlier.current = all;
-    const lines = all.filter((line) => !line.isStored);
-    for (let next = 0; next < lines.length && !isClosed.current;) {
-      const first = next;
-      for (let size = 0; next < lines.length && size < 2 << 20 && next - first < 5000;) size += lines[next++].text.length;
-      const chunk = lines.slice(first, next);
-      const records = chunk.map(({ record }) => (keep ? record : { ...record, partition: null }));
-      const answer: { problem?: string; unsent?: number[] } = await call("POST", pathOf("topics", topic.name, "/records"), {
-        body: { records, lines: chunk.map((line) => line.number), current_time: currentTime },
-      });
-      const unsent = new Set(answer.unsent);
-      chunk.forEach((line, i) => (line.isStored = !unsent.has(i)));
-      setSent((old) => old + chunk.length - unsent.size);
-      if (answer.problem)
-        throw new Error(
-          `${answer.problem} While this form stays open, another attempt leaves out the lines that are stored, also in a corrected copy of the file.`,
-        );
-    }
-    refresh();
-  };
-  const produce = command(
-    "produce",
-    named(topic.name),
-    "--no-create",
-    "--input",
-    "json",
-    keep && "--keep-partition",
-    anyOrder && "--any-order",
-    currentTime && "--timestamp=now",
-  );
-  return (
-    <Form
-      title="Import records"
-      verb="Import"
-      close={close}
-      submit={submit}
-      disabled={!file}
-      command={`${produce} < ${shellWord(file?.name ?? "FILE")}`}
-    >
-      <p>
-        A file of JSON lines, as the export and <code>millrace consume --json</code> write it. Keys, headers, times and bytes are
-        kept.
-      </p>
-      <input
-        type="file"
-        aria-label="File"
-        onClick={(e) => {
-          e.currentTarget.value = ""; // else choosing the same file again would be no change
-          setFile(undefined);
-        }}
-        onChange={(e) => setFile(e.currentTarget.files?.[0])}
-      />
-      <Check checked={keep} set={setKeep}>
-        Keep the partitions
-      </Check>
-      <Check checked={currentTime} set={setCurrentTime}>
-        Use the current time
-      </Check>
-      <Check checked={anyOrder} set={setAnyOrder}>
-        Accept any order of the offsets
-      </Check>
-      {sent > 0 && <Notice>{plural(sent, "record")} stored.</Notice>}
     </Form>
   );
 }

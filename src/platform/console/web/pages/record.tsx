@@ -88,15 +88,16 @@ function PartView({ title, part, subject }: { title: string; part: Part; subject
   );
 }
 
-const errorHeaders = "__connect.errors.";
-export const isErrorHeader = (name: string) => name.startsWith(errorHeaders);
+const errorHeaders = /^__(connect|dlq)\.errors\./;
+export const isErrorHeader = (name: string) => errorHeaders.test(name);
 
-/** Where a dead letter of Connect came from, and why (KIP-298). */
+/** Where a dead letter of Connect (KIP-298) or of a share group came from, and why. */
 export function deadLetterOf(record: KafkaRecord) {
-  const header = (name: string) => record.headers.findLast((h) => h.key === errorHeaders + name)?.value.text;
+  const header = (name: string) =>
+    record.headers.findLast((h) => isErrorHeader(h.key) && h.key.replace(errorHeaders, "") === name)?.value.text;
   const topic = header("topic");
   return topic
-    ? { topic, partition: header("partition"), offset: header("offset"), error: header("exception.message") }
+    ? { topic, partition: header("partition"), offset: header("offset"), error: header("exception.message") ?? header("message") }
     : undefined;
 }
 
@@ -159,7 +160,7 @@ export function RecordPanel({ topic, schemas, place }: { topic: Topic; schemas: 
         <>
           <Facts
             of={{
-              Time: (
+              "Time (UTC)": (
                 <>
                   {time(record.time)} <span class="dim">{String(record.time)}</span>
                 </>

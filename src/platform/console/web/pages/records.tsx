@@ -1,7 +1,7 @@
 // The records of a topic: search, live view and export.
 import { useEffect, useRef, useState } from "preact/hooks";
-import { type Query, pathOf, stream, usePoll, withQuery } from "../lib/api";
-import { bytes, count, plural, time } from "../lib/format";
+import { type Query, pathOf, stream, useDetail, withQuery } from "../lib/api";
+import { bytes, count, numberProblem, parseTime, plainNumber, plural, time, timeExample, timeProblem } from "../lib/format";
 import { here, param, setParams } from "../lib/location";
 import { type SqlCatalog, type Topic, sourcesOf, useSession } from "../lib/shapes";
 import { Action } from "../parts/form";
@@ -83,17 +83,25 @@ function useSearch(path: string, live: boolean) {
 }
 
 function Filter({ topic, restart }: { topic: Topic; restart: () => void }) {
-  const keys = ["text", "where", "key", "offset"];
-  const [isSql, setIsSql] = useState(!!param("where"));
-  const initial = () => Object.fromEntries(keys.map((key) => [key, param(key)]));
+  const keys = ["text", "where", "key", "offset", "time"];
+  const initial = () =>
+    Object.fromEntries(
+      keys.map((key) => [key, key === "time" && param(key) ? time(+param(key)).replace(/\.000$/, "") : param(key)]),
+    );
   const [form, setForm] = useState(initial);
-  useEffect(() => (setForm(initial), setIsSql(param("where") ? true : param("text") ? false : isSql)), keys.map(param));
-  const switchMode = () => (setForm({ ...form, text: "", where: "" }), setIsSql(!isSql));
-  const apply = (changes: Query) => setParams({ ...form, ...changes, open: "" }, false);
+  useEffect(() => setForm(initial), keys.map(param));
+  const [problem, setProblem] = useState<string>();
+  const terms: Query = { ...form, offset: plainNumber(form.offset), time: form.time.trim() && String(parseTime(form.time)) };
+  const apply = (changes: Query) => {
+    const found = timeProblem(form.time) ?? numberProblem(form.offset);
+    setProblem(found);
+    if (!found) setParams({ ...terms, ...changes, open: "" }, false);
+  };
   const submit = (event: Event) => (
     event.preventDefault(),
-    keys.every((key) => form[key] === param(key)) ? restart() : apply({})
+    keys.every((key) => terms[key] === param(key)) ? (setProblem(undefined), restart()) : apply({})
   );
+  const direction = param("order") === "oldest" ? "From" : "Until";
   const input = (key: string, label: string, placeholder = label) => (
     <input
       class={key}
@@ -107,13 +115,8 @@ function Filter({ topic, restart }: { topic: Topic; restart: () => void }) {
   return (
     <form class="filter" onSubmit={submit}>
       <div class="bar">
-        <select aria-label="Kind of search" value={isSql ? "sql" : "text"} onChange={switchMode}>
-          <option value="text">Text</option>
-          <option value="sql">SQL condition</option>
-        </select>
-        {isSql
-          ? input("where", "Filter", "stars < 3 AND customer->city = 'Leeds'")
-          : input("text", "Text to find", "Text in a key, a value or a header, in any case")}
+        {input("text", "Text to find", "Text in a key, value or header")}
+        {input("where", "Filter", "SQL: stars < 3 AND customer->city = 'Leeds'")}
         <button>Search</button>
       </div>
       <div class="bar">
@@ -129,18 +132,19 @@ function Filter({ topic, restart }: { topic: Topic; restart: () => void }) {
           ))}
         </select>
         {input("key", "Key")}
-        {param("order") !== "live" && input("offset", "From offset")}
         {param("order") !== "live" && (
-          <input
-            type="datetime-local"
-            step="1"
-            aria-label="From time"
-            value={param("time") && time(+param("time")).replace(" ", "T").slice(0, 19)}
-            onChange={(e) => apply({ time: new Date(e.currentTarget.value).getTime() || "", offset: "" })}
-          />
+          <>
+            <label class="check">
+              {direction} offset {input("offset", `${direction} offset`, "")}
+            </label>
+            <label class="check">
+              {direction} time (UTC) {input("time", `${direction} time (UTC)`, timeExample)}
+            </label>
+          </>
         )}
         <Switch name="uncommitted">Uncommitted too</Switch>
       </div>
+      {problem && <Notice tone="bad">{problem}</Notice>}
     </form>
   );
 }
@@ -150,7 +154,7 @@ function Remarks({ progress: p, finished }: { progress: Progress; finished: bool
     p.unavailable.length > 0 && `Not searched, because no leader answers: partition ${p.unavailable.join(", ")}.`,
     p.undecided > 0 && `${plural(p.undecided, "offset")} behind an open transaction are not shown.`,
     p.failed > 0 && `The search failed for ${plural(p.failed, "record")}: ${p.failure}`,
-    finished && p.records > 0 && p.unseen.length > 0 && `No record had a value for ${p.unseen.join(", ")}.`,
+    finished && p.records > p.failed && p.unseen.length > 0 && `No record had a value for ${p.unseen.join(", ")}.`,
   ].filter(Boolean);
   return remarks.length > 0 ? <Notice tone="warn">{remarks.join(" ")}</Notice> : null;
 }
@@ -167,7 +171,7 @@ export function Records({ topic, schemas }: { topic: Topic; schemas: string[] })
   const formats = [...new Set(records.map((r) => r.value.format).filter((format) => format !== "null"))];
   const limited = { bytes: "The search has reached its byte limit.", time: "The search has reached its time limit." }[end!];
   const compacted = !!topic["cleanup.policy"]?.includes("compact");
-  const catalog = usePoll<SqlCatalog>(useSession().sql && "sql/queries", 30_000).data;
+  const catalog = useDetail<SqlCatalog>(useSession().sql && "sql/queries", 30_000);
   const source = sourcesOf(catalog).find((s) => s.topic === topic.name)?.name;
   const sql = catalog && !topic.masked && withQuery("sql", { text: statementsFor(topic.name, records, query.where, source) });
   const filtered = Object.entries(query).some(([key, value]) => key !== "order" && value);
@@ -185,15 +189,17 @@ export function Records({ topic, schemas }: { topic: Topic; schemas: string[] })
           empty={
             live
               ? "Waiting for new records."
-              : progress?.left
-                ? "No match so far."
-                : filtered
-                  ? "No record matches."
-                  : "The topic has no records."
+              : error || progress?.failed || progress?.unavailable.length
+                ? "Not all records could be searched."
+                : progress?.left
+                  ? "No match so far."
+                  : filtered
+                    ? "No record matches."
+                    : "The topic has no records."
           }
           columns={[
             {
-              title: "Time",
+              title: phone.matches ? "UTC" : "Time (UTC)",
               width: phone.matches ? 84 : 204,
               mono: true,
               cell: (r) => (

@@ -1,6 +1,6 @@
 // Sending dead letters back. The preview fixes the offsets, so the replay sends exactly the records that it has counted.
 import { useEffect, useRef, useState } from "preact/hooks";
-import { type Query, pathOf, stream, withQuery } from "../lib/api";
+import { Attempts, type Query, Refusal, pathOf, stream, withQuery } from "../lib/api";
 import { command, count, named, option, plural, sum } from "../lib/format";
 import { link } from "../lib/location";
 import { Check, type Close, Field, Form } from "../parts/form";
@@ -15,7 +15,7 @@ interface Report {
   topic_id: string;
   undecided: number;
 }
-const totalOf = (report?: Report) => sum(Object.values(report?.by_topic ?? {}));
+const totalOf = (report?: Report) => sum(Object.values(report?.by_topic ?? {}))!;
 
 /** `query` is that of a search. */
 export function Replay({ topic, query, close }: Close & { topic: string; query: Query }) {
@@ -23,8 +23,8 @@ export function Replay({ topic, query, close }: Close & { topic: string; query: 
   const [keepsTime, setKeepsTime] = useState(false);
   const [offsets, setOffsets] = useState(query.cursor ? String(query.cursor) : undefined);
   const [preview, setPreview] = useState<{ report?: Report; complete?: boolean; error?: string }>({});
-  const [sent, setSent] = useState<{ report?: Report; state?: "sending" | "stopped" | "done" }>({});
-  const sending = useRef(new AbortController());
+  const [sent, setSent] = useState<{ report?: Report; state?: "sending" | "stopped" | "unknown" | "done" }>({});
+  const [sending] = useState(() => new Attempts());
   const topicId = useRef(query.topic_id as string | undefined); // of the topic that the offsets belong to
   const undecided = useRef<number>(undefined); // when the offsets were chosen
   const body = { to, keep_timestamps: keepsTime };
@@ -51,25 +51,25 @@ export function Replay({ topic, query, close }: Close & { topic: string; query: 
     const timer = setTimeout(ask, to ? 300 : 0); // not for each letter of a name
     return () => (clearTimeout(timer), running.abort());
   }, [to, offsets]);
-  useEffect(() => () => sending.current.abort(), []);
+  const stop = () => void sending.stop().catch(() => {}); // the replay's own connection reports the error
+  useEffect(() => stop, []);
 
   const submit = async () => {
-    const { signal } = (sending.current = new AbortController());
-    let report: Report | undefined;
-    let ended = false;
+    let last: (Report & { end?: string })[] = [];
+    const report = () => last.findLast((line) => line.by_topic);
+    const continueLater = () => (setSent({ report: report(), state: "stopped" }), report() && setOffsets(report()!.left));
     setSent({ state: "sending" });
     try {
-      await stream("POST", pathTo("/replay"), { body, signal }, (lines) => {
-        report = lines.findLast((line) => line.by_topic) ?? report;
-        ended = !!lines.at(-1)?.end;
-        setSent({ report, state: "sending" });
+      await sending.stream(pathTo("/replay"), pathTo("/replay"), body, (lines) => {
+        last = [...last, ...lines].slice(-2);
+        setSent({ report: report(), state: "sending" });
       });
     } catch (error) {
-      if (!signal.aborted) throw error;
-    } finally {
-      setSent({ report, state: ended ? "done" : "stopped" });
-      if (report && !ended) setOffsets(report.left);
+      // Without an answer only the server knows how far it got, and it continues there if it gets the same request.
+      error instanceof Refusal && error.status !== 409 ? continueLater() : setSent({ state: "unknown" });
+      throw error;
     }
+    last.at(-1)?.end === "finished" ? setSent({ report: report(), state: "done" }) : continueLater();
     return "stay";
   };
   const total = totalOf(preview.report);
@@ -79,7 +79,7 @@ export function Replay({ topic, query, close }: Close & { topic: string; query: 
   return (
     <Form
       title="Replay records"
-      verb={preview.complete ? `Send ${plural(total, "record")}` : "Send"}
+      verb={sent.state === "unknown" ? "Send the rest" : preview.complete ? `Send ${plural(total, "record")}` : "Send"}
       wide
       close={close}
       done={sent.state === "done"}
@@ -100,7 +100,7 @@ export function Replay({ topic, query, close }: Close & { topic: string; query: 
         The records are sent oldest first, without the headers that describe their error. They stay in {topic}, so a second replay
         sends them again. If a key has since received a newer record, its dead letter now comes after that one.
       </p>
-      {sent.state !== "sending" && sent.state !== "done" && (
+      {(!sent.state || sent.state === "stopped") && (
         <>
           <Field label="Topic" placeholder="the one that each record came from" value={to} set={setTo} />
           <Check checked={keepsTime} set={setKeepsTime}>
@@ -133,17 +133,14 @@ export function Replay({ topic, query, close }: Close & { topic: string; query: 
         <div class="bar">
           <progress aria-label="Sent records" max={total} value={totalOf(sent.report)} />
           {count(totalOf(sent.report))} of {count(total)}
-          <button type="button" onClick={() => sending.current.abort()}>
+          <button type="button" onClick={stop}>
             Stop
           </button>
         </div>
       )}
       {sent.state === "done" && <Notice>{plural(totalOf(sent.report), "record was", "records were")} sent.</Notice>}
       {sent.state === "stopped" && sent.report && (
-        <Notice tone="warn">
-          At least {plural(totalOf(sent.report), "record was", "records were")} sent. You can send the rest now; the few thousand
-          that may have been under way then arrive twice.
-        </Notice>
+        <Notice tone="warn">{plural(totalOf(sent.report), "record was", "records were")} sent. You can send the rest now.</Notice>
       )}
     </Form>
   );

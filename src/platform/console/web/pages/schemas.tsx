@@ -1,11 +1,11 @@
 // Subjects, their versions and differences, and what a new version would do before it is registered.
-import { useEffect, useMemo, useState } from "preact/hooks";
-import { call, change, pathOf, readData, usePoll, withQuery } from "../lib/api";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { call, change, pathOf, readData, useDetail, usePoll, withQuery } from "../lib/api";
 import { command, count, indented, named, piped, unknown } from "../lib/format";
 import { go, here, link, param } from "../lib/location";
 import { type Groups, type Listed, type SqlCatalog, queriesOf, topicsOf, useSession } from "../lib/shapes";
 import { Action, type Close, Field, Form, useFields } from "../parts/form";
-import { Copy, Facts, Failure, JsonText, Nothing, Notice, Page, Search, State } from "../parts/layout";
+import { Copy, Facts, Failure, JsonText, Nothing, Notice, Page, Search, State, announce } from "../parts/layout";
 import { Listing, RowLink, useListing } from "../parts/table";
 import { Editor } from "../parts/widgets";
 
@@ -29,21 +29,24 @@ function Difference({ from, to }: { from: string; to: string }) {
   const [diff, setDiff] = useState<typeof import("diff")>();
   useEffect(() => void import("diff").then(setDiff), []);
   const parts = useMemo(() => diff?.diffLines(from + "\n", to + "\n") ?? [], [diff, from, to]);
+  const lines = useRef<HTMLSpanElement>(null);
+  useEffect(() => lines.current!.querySelector("ins, del")?.scrollIntoView({ block: "center" }), [parts]);
   return (
-    <>
+    <span ref={lines}>
       {parts.map(({ added, removed, value }) => {
         const text = value.replace(/^(?=.)/gm, added ? "+ " : removed ? "− " : "  ");
         return added ? <ins>{text}</ins> : removed ? <del>{text}</del> : text;
       })}
-    </>
+    </span>
   );
 }
 
 /** The queries and groups that a change of this subject reaches. */
 function Readers({ subject }: { subject: string }) {
   const topic = topicOf(subject);
-  const catalog = usePoll<SqlCatalog>(useSession().sql && topic ? "sql/queries" : null, 10_000).data;
-  const groups = usePoll<Groups>(topic ? withQuery("groups", { topic }) : null, 5000).data;
+  const { sql } = useSession();
+  const catalog = useDetail<SqlCatalog>(sql && topic ? "sql/queries" : null, 10_000);
+  const groups = useDetail<Groups>(topic ? withQuery("groups", { topic }) : null, 5000);
   const queries = queriesOf(catalog).filter((q) => topicsOf(q.sources, catalog).includes(topic!));
   const others = groups?.rows.filter((g) => !queries.some((q) => q.consumerGroupId === g.name)) ?? [];
   if (!topic) return null;
@@ -53,7 +56,9 @@ function Readers({ subject }: { subject: string }) {
         Topic: <a href={link("topics", topic)}>{topic}</a>,
         "Read by":
           queries.length + others.length === 0
-            ? "no query and no group that you may see"
+            ? groups && (catalog || !sql)
+              ? "no query and no group that you may see"
+              : unknown
             : [
                 queries.map((q) => (
                   <a class="tag" href={withQuery("sql", { tab: "queries", open: q.id })}>
@@ -95,7 +100,11 @@ export function Register({ name = "", latest, close }: Close & { name?: string; 
     setChecked({ ...(await call<any>("POST", pathOf("subjects", form.name, "/check"), { body })), text: form.text });
   const format = { AVRO: "--avro", PROTOBUF: "--protobuf" }[form.type] ?? "--json-schema";
   const register = () =>
-    change("POST", pathOf("subjects", form.name, "/versions"), body).then(() => go(link("schemas", form.name)));
+    change<{ id: number }>("POST", pathOf("subjects", form.name, "/versions"), body).then(
+      ({ id }) => (go(link("schemas", form.name)), announce(`The schema has the id ${id}.`)),
+      // The registry's refusal quotes the whole old schema, and its check has the same reasons one by one.
+      (error) => (/incompatible/i.test(error.message) ? check().then(() => "stay") : Promise.reject(error)),
+    );
   return (
     <Form
       title={latest ? "A new version" : "Register a schema"}

@@ -1,9 +1,10 @@
 // The SQL editor with its results, and the running queries.
 import { useEffect, useMemo, useState } from "preact/hooks";
-import { call, refresh, stream, usePoll, withQuery } from "../lib/api";
-import { command, count, plural, time, unknown } from "../lib/format";
+import { type Long, attempts, call, refresh, useDetail, usePoll, withQuery } from "../lib/api";
+import { command, count, moment, plural, time, unknown } from "../lib/format";
 import { here, link, param, setParams } from "../lib/location";
 import { type Groups, type SqlCatalog, type SqlQuery, queriesOf, sourcesOf, topicsOf } from "../lib/shapes";
+import { store } from "../lib/store";
 import { Action, Form } from "../parts/form";
 import { Code, Copy, Empty, Facts, Failure, Nothing, Notice, Page, Panel, State, Tabs } from "../parts/layout";
 import { RowLink, Table } from "../parts/table";
@@ -19,9 +20,22 @@ interface Source {
 
 const identifier = (name: string) => (/^[A-Z_][A-Z0-9_]*$/.test(name) ? name : "`" + name.replaceAll("`", "``") + "`");
 const resetKey = "auto.offset.reset";
-const secret = /password|secret|token|jaas|connector/i;
+const secret = /password|secret|token|jaas|create\s+\w+\s+connector/i;
+const draft = store("");
+let linked = ""; // the last text that the URL had
+
+/** The script with the SET and DEFINE statements that hold here. */
+function withSession(text: string) {
+  const literal = (value: string) => `'${value.replaceAll("'", "''")}'`;
+  return [
+    ...Object.entries(sqlSession.properties).map(([key, value]) => `SET ${literal(key)} = ${literal(value)};`),
+    ...Object.entries(sqlSession.variables).map(([name, value]) => `DEFINE ${name} = ${literal(value)};`),
+    text,
+  ].join("\n");
+}
 
 function Rows({ result: { columns, rows, push }, running }: { result: Result; running: boolean }) {
+  const isTime = (i: number) => /^(\w+_)?(ROWTIME|WINDOWSTART|WINDOWEND)$/.test(columns[i]) && isNumber(i);
   const isNumber = (i: number) =>
     rows.slice(0, 20).some((row) => typeof row[i] === "number" || (row[i] as any)?.isLosslessNumber);
   return (
@@ -36,26 +50,27 @@ function Rows({ result: { columns, rows, push }, running }: { result: Result; ru
             : "Waiting for new rows. To see older ones, choose “From the beginning”."
       }
       columns={columns.map((title, i) => ({
-        title: title || "Records",
-        width: title === "property" ? 200 : undefined,
+        title: isTime(i) ? `${title} (UTC)` : title || "Records",
+        width: title === "property" || isTime(i) ? 204 : undefined,
         mono: true,
         number: isNumber(i),
-        cell: (row: unknown[]) => (row[i] === null ? <span class="dim">null</span> : cellText(row[i])),
+        cell: (row: unknown[]) =>
+          row[i] === null ? <span class="dim">null</span> : isTime(i) ? time(row[i] as Long) : cellText(row[i]),
       }))}
     />
   );
 }
 
 function Workbench() {
-  const [text, setText] = useState(param("text"));
+  if (param("text") && param("text") !== linked) draft.set((linked = param("text")));
+  const [text, setText] = [draft.use(), draft.set];
   const [syntax, setSyntax] = useState<{ at: number; message: string }>();
   const [ran, setRan] = useState("");
   const [, redraw] = useState({});
   const script = useScript();
   const sources =
-    usePoll<{ sourceDescriptions: Source[] }[]>("sql/sources", 15_000).data?.flatMap((part) => part.sourceDescriptions) ?? [];
-  const functions = usePoll<[{ functions: { name: string }[] }]>("sql/functions", Infinity).data?.[0].functions ?? [];
-  useEffect(() => void (param("text") && setText(param("text"))), [param("text")]);
+    useDetail<{ sourceDescriptions: Source[] }[]>("sql/sources", 15_000)?.flatMap((part) => part.sourceDescriptions) ?? [];
+  const functions = useDetail<[{ functions: { name: string }[] }]>("sql/functions", Infinity)?.[0].functions ?? [];
   useEffect(() => {
     const running = new AbortController();
     const check = async () => {
@@ -69,7 +84,7 @@ function Workbench() {
 
   const run = (part: string, from = 0, whole = text) => {
     setRan(whole);
-    setParams({ text: secret.test(whole) || whole.length > 8000 ? "" : whole }); // a URL stays in the browser's history
+    setParams({ text: (linked = secret.test(whole) || whole.length > 8000 ? "" : whole) }); // a URL stays in the browser's history
     script.run(part, from);
   };
   const peek = ({ name }: Source) => {
@@ -136,7 +151,9 @@ function Workbench() {
                 {result.total > rowsMax && `, the last ${count(rowsMax)} are shown`}
               </span>
             )}
-            {text && <Copy text={command("sql", "-e", text)} label="Copy as a command" />}
+            {text && !secret.test(withSession(text)) && (
+              <Copy text={command("sql", "-e", withSession(text))} label="Copy as a command" />
+            )}
           </span>
         </div>
         {script.messages.length > 0 && (
@@ -191,7 +208,7 @@ function QueryPanel({ query, catalog }: { query: SqlQuery; catalog?: SqlCatalog 
             confirm={verb === "Terminate" ? query.id : undefined}
             close={close}
             command={command("sql", "-e", text)}
-            submit={() => stream("POST", "sql", { body: { text } }, () => {}).finally(refresh)}
+            submit={() => attempts.stream(text, "sql", { text }, () => {}).finally(refresh)}
           />
         )}
       />
@@ -218,7 +235,7 @@ function QueryPanel({ query, catalog }: { query: SqlQuery; catalog?: SqlCatalog 
     >
       {query.queryErrors.slice(-3).map((e) => (
         <Notice tone="bad">
-          {time(e.timestamp)}: {e.errorMessage}
+          {moment(e.timestamp)}: {e.errorMessage}
         </Notice>
       ))}
       <Facts
@@ -243,7 +260,7 @@ function QueryPanel({ query, catalog }: { query: SqlQuery; catalog?: SqlCatalog 
 }
 
 function Queries({ catalog }: { catalog?: SqlCatalog }) {
-  const groups = usePoll<Groups>(withQuery("groups", { q: "_confluent-ksql-", limit: 500 })).data?.rows;
+  const groups = useDetail<Groups>(withQuery("groups", { q: "_confluent-ksql-", limit: 500 }))?.rows;
   const open = queriesOf(catalog).find((q) => q.id === param("open"));
   return (
     <div class="split">

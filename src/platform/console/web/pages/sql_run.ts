@@ -1,6 +1,8 @@
 // Runs a script, and turns the answers into tables.
-import { useEffect, useRef, useState } from "preact/hooks";
-import { readData, refresh, stream, writeJson } from "../lib/api";
+import { useEffect } from "preact/hooks";
+import { Attempts, Refusal, readData, refresh, writeJson } from "../lib/api";
+import { count, plural } from "../lib/format";
+import { store } from "../lib/store";
 
 export const rowsMax = 10_000;
 
@@ -48,7 +50,9 @@ const leading = ["id", "name", "state", "type", "topic"];
 function plain(value: any): unknown {
   if (!Array.isArray(value)) return value ?? "";
   const field = (f: any) => `${f.name} ${f.schema.sql ?? f.schema.type}${f.type ? ` ${f.type}` : ""}`;
-  return value.map((item) => (item?.schema ? field(item) : (item?.id ?? cellText(item)))).join("\n");
+  return value
+    .map((item) => (item?.schema ? field(item) : item?.id && typeof item.id === "string" ? item.id : cellText(item)))
+    .join("\n");
 }
 
 /** The answer to SHOW, DESCRIBE or EXPLAIN: its list, or else its members. */
@@ -57,12 +61,13 @@ function tableOf(entity: Record<string, any>): Result {
   let content = Object.keys(rest).length === 1 ? Object.values(rest)[0] : rest;
   if (rest.sourceDescription && !content.extended)
     content = content.fields.map((f: any) => ({ name: f.name, type: f.schema.sql ?? f.schema.type, role: f.type }));
-  if (rest.topics)
+  if (type?.startsWith("kafka_topics"))
     content = content.map(({ replicaInfo, ...topic }: any) => ({
       ...topic,
       partitions: replicaInfo.length,
       replicas: replicaInfo[0],
     }));
+  if (typeof content !== "object") content = rest;
   if (!Array.isArray(content)) {
     const members = Object.entries(content).map(([name, value]) => [name, cellText(plain(value)).trimEnd()]);
     const given = members.filter(([name, text]) => text && text !== "{}" && name !== "extended");
@@ -77,63 +82,72 @@ function tableOf(entity: Record<string, any>): Result {
 /** SET and DEFINE hold as long as the page is loaded. */
 export const sqlSession = { properties: {} as Record<string, string>, variables: {} as Record<string, string> };
 
-export function useScript() {
-  const [outcome, setOutcome] = useState<Outcome>({ running: false, messages: [] });
-  const running = useRef(new AbortController());
-  useEffect(() => () => running.current.abort(), []);
-  const stop = () => (running.current.abort(), setOutcome((old) => ({ ...old, running: false })));
+/** A script that changes things goes on while another page is shown, and its outcome waits there. */
+const outcome = store<Outcome>({ running: false, messages: [] });
+const attempts = new Attempts();
+let statement = { text: "", start: 0 };
+let finished: Promise<unknown> = Promise.resolve();
+const isQuery = () => /^(select|print)\b/i.test(statement.text);
+const stop = () => void (outcome.get().running && attempts.stop().catch(() => {})); // the script's own connection reports the error
 
-  /** `text` begins at `from` in the editor. */
-  const run = async (text: string, from = 0) => {
-    running.current.abort();
-    const { signal } = (running.current = new AbortController());
-    const now: Outcome = { running: true, messages: [] };
-    let statement = { text: "", start: 0 };
-    const addRow = (row: unknown[]) => (now.result!.rows.push(row), now.result!.total++);
-    const takeResultLine = (line: string) => {
-      const printed = now.result?.columns[0] === "";
-      if (printed) return /^(Key|Value) format: /.test(line) ? now.messages.push(line) : addRow([line]);
-      const { header, row, errorMessage, finalMessage } = readData(line);
-      if (header)
-        now.result = {
-          columns: columnNames(header.schema),
-          rows: [],
-          total: 0,
-          push: /emit\s+(changes|final)/i.test(statement.text),
-        };
-      if (row) addRow(row.tombstone ? row.columns.map((value: unknown) => value ?? "(deleted)") : row.columns);
-      if (errorMessage) throw new Error(errorMessage.message);
-      if (finalMessage && finalMessage !== "Query Completed") now.messages.push(finalMessage);
-    };
-    const take = (lines: any[]) => {
-      for (const { statement: begun, session, entities, line } of lines) {
-        if (begun) statement = { text: begun.text, start: positionOf(`line ${begun.line}:${begun.column}`, text)! };
-        if (begun && /^print\b/i.test(begun.text))
-          now.result = { columns: [""], rows: [], total: 0, push: !/\blimit\b/i.test(begun.text) };
-        else if (begun && /^select\b/i.test(begun.text)) now.result = undefined;
-        if (session) Object.assign(sqlSession, session);
-        if (entities?.length === 0) now.messages.push(`Done: ${statement.text.slice(0, 80)}`);
-        for (const entity of entities ?? []) {
-          const said = entity.commandStatus?.message ?? entity.message;
-          now.messages.push(...(said ? [said] : []), ...(entity.warnings?.map((w: any) => w.message) ?? []));
-          if (!said && now.result) now.messages.push("Only the last result is shown. Ctrl-Enter runs a selected part alone.");
-          if (!said) now.result = tableOf(entity);
-        }
-        if (line) takeResultLine(line);
-      }
-      now.result?.rows.splice(0, now.result.rows.length - rowsMax);
-      setOutcome({ ...now });
-    };
-    setOutcome(now);
-    await stream("POST", "sql", { body: { text, ...sqlSession }, signal }, take).catch(({ message }) => {
-      const at = positionOf(message, text, statement.start);
-      const place =
-        text.trim().includes("\n") && from === 0 ? `Line ${text.slice(0, at ?? statement.start).split("\n").length}: ` : "";
-      now.error = { message: place + message.replace(/^line \d+:\d+: /i, ""), at: from + (at ?? statement.start) };
-    });
-    if (signal.aborted) return;
-    setOutcome({ ...now, running: false });
-    refresh();
+export function useScript() {
+  useEffect(() => () => void (isQuery() && stop()), []);
+  /** `text` begins at `from` in the editor. It replaces a running query, but never follows a change that is still running. */
+  const run = (text: string, from = 0) => {
+    if (outcome.get().running && !isQuery()) return;
+    stop();
+    statement = { text: "", start: 0 };
+    finished = finished.then(() => runScript(text, from));
   };
-  return { ...outcome, run, stop };
+  return { ...outcome.use(), run, stop };
+}
+
+async function runScript(text: string, from: number) {
+  const now: Outcome = { running: true, messages: [] };
+  const addRow = (row: unknown[]) => (now.result!.rows.push(row), now.result!.total++);
+  const takeResultLine = (line: string) => {
+    const printed = now.result?.columns[0] === "";
+    if (printed) return /^(Key|Value) format: /.test(line) ? now.messages.push(line) : addRow([line]);
+    const { header, row, errorMessage, finalMessage } = readData(line);
+    if (header)
+      now.result = {
+        columns: columnNames(header.schema),
+        rows: [],
+        total: 0,
+        push: /emit\s+(changes|final)/i.test(statement.text),
+      };
+    if (row) addRow(row.tombstone ? row.columns.map((value: unknown) => value ?? "(deleted)") : row.columns);
+    if (errorMessage) throw new Refusal(errorMessage.message);
+    if (finalMessage && finalMessage !== "Query Completed") now.messages.push(finalMessage);
+  };
+  const take = (lines: any[]) => {
+    for (const { statement: begun, session, entities, line, end } of lines) {
+      if (begun) statement = { text: begun.text, start: positionOf(`line ${begun.line}:${begun.column}`, text)! };
+      if (begun && /^print\b/i.test(begun.text))
+        now.result = { columns: [""], rows: [], total: 0, push: !/\blimit\b/i.test(begun.text) };
+      else if (begun && /^select\b/i.test(begun.text)) now.result = undefined;
+      if (session) Object.assign(sqlSession, session);
+      if (entities?.length === 0) now.messages.push(`Done: ${statement.text.slice(0, 80)}`);
+      for (const entity of entities ?? []) {
+        const said = entity.commandStatus?.message ?? entity.message;
+        now.messages.push(...(said ? [said] : []), ...(entity.warnings?.map((w: any) => w.message) ?? []));
+        if (!said && now.result) now.messages.push("Only the last result is shown. Ctrl-Enter runs a selected part alone.");
+        if (!said) now.result = tableOf(entity);
+      }
+      if (line) takeResultLine(line);
+      if (end && end.done < end.of) now.messages.push(`Stopped after ${count(end.done)} of ${plural(end.of, "statement")}.`);
+      else if (end?.of > 6) now.messages.push(`All ${count(end.of)} statements have run.`);
+    }
+    now.result?.rows.splice(0, now.result.rows.length - rowsMax);
+    outcome.set({ ...now });
+  };
+  outcome.set({ ...now });
+  await attempts.stream(text, "sql", { text, ...sqlSession }, take).catch(({ message }) => {
+    const at = positionOf(message, text, statement.start);
+    const place =
+      text.trim().includes("\n") && from === 0 ? `Line ${text.slice(0, at ?? statement.start).split("\n").length}: ` : "";
+    now.error = { message: place + message.replace(/^line \d+:\d+: /i, ""), at: from + (at ?? statement.start) };
+  });
+  outcome.set({ ...now, running: false });
+  refresh();
 }

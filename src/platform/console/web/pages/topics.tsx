@@ -1,17 +1,32 @@
 // The list of topics, and one topic.
-import { change, pathOf, usePoll, withQuery } from "../lib/api";
-import { bytes, command, count, named, option, plainSetting, plural, rate, setting, sum, unknown } from "../lib/format";
+import { type Long, change, pathOf, readData, useDetail, usePoll, withQuery } from "../lib/api";
+import {
+  bytes,
+  command,
+  count,
+  named,
+  numberProblem,
+  option,
+  plainNumber,
+  plainSetting,
+  plural,
+  rate,
+  setting,
+  sum,
+  unknown,
+} from "../lib/format";
 import { go, link, param } from "../lib/location";
-import { type Groups, type Listed, type Topic, type TopicRow, useSession } from "../lib/shapes";
-import { Action, type Close, Field, Form, pairsOf, useFields } from "../parts/form";
+import { type Groups, type Listed, type Mirror, type Topic, type TopicRow, topicPath, useSession } from "../lib/shapes";
+import { Action, type Close, Field, Form, pairsOf, useFields, useSeen } from "../parts/form";
 import { Empty, Failure, Nothing, Notice, Page, Search, State, Switch, Tabs } from "../parts/layout";
 import { SettingButton, Settings } from "../parts/settings";
 import { Listing, RowLink, Table, phone, useListing } from "../parts/table";
 import { Chart } from "../parts/widgets";
 import { Acls } from "./access";
-import { Branch, RestoreAction, useStoreStatus } from "./backups";
+import { Branch, useStoreStatus } from "./backups";
 import { GroupTable } from "./groups";
-import { Import, Produce } from "./produce";
+import { Import } from "./import";
+import { Produce } from "./produce";
 import { Records } from "./records";
 import { Register, Subject } from "./schemas";
 
@@ -24,12 +39,12 @@ function retentionOf(topic: Pick<TopicRow, "retention.ms" | "cleanup.policy"> = 
   return parts.filter(Boolean).join(", ") || unknown;
 }
 
-const useSubjects = () => usePoll<string[]>(useSession().registry && "subjects?names=true", 10_000);
+const useSubjectsPath = () => useSession().registry && "subjects?names=true";
 
 function Create({ close }: Close) {
   const [form, bind] = useFields({ name: "", partitions: "", replicas: "", configs: "" });
   const configs = pairsOf(form.configs).map(([key, value]) => [key, plainSetting(key, value.trim())]);
-  const body = { partitions: form.partitions, replicas: form.replicas, configs: Object.fromEntries(configs) };
+  const body = { partitions: plainNumber(form.partitions), replicas: form.replicas, configs: Object.fromEntries(configs) };
   return (
     <Form
       title="Create a topic"
@@ -40,7 +55,7 @@ function Create({ close }: Close) {
         "topic",
         "create",
         named(form.name || "NAME"),
-        option("-p", form.partitions),
+        option("-p", body.partitions),
         option("-r", form.replicas),
         configs.flatMap((pair) => ["-c", pair.join("=")]),
       )}
@@ -59,7 +74,7 @@ export function Topics() {
   const list = useListing<Listed<TopicRow> & Record<"topics" | "hidden" | "partitions" | "bytes" | "rate", number>>("topics", {
     internal: param("internal"),
   });
-  const subjects = new Set(useSubjects().data);
+  const subjects = new Set(useDetail<string[]>(useSubjectsPath(), 10_000));
   const schemaLinks = (topic: string) =>
     ["key", "value"].map(
       (part) =>
@@ -75,7 +90,7 @@ export function Topics() {
       title="Topics"
       actions={
         <>
-          <RestoreAction />
+          <a href="backups">Restore a topic</a>
           <Action label="Create a topic" kind="primary" form={(close) => <Create close={close} />} />
         </>
       }
@@ -116,15 +131,16 @@ export function Topics() {
   );
 }
 
-function AddPartitions({ topic, close }: Close & { topic: Topic }) {
+function AddPartitions({ close, ...shown }: Close & { topic: Topic }) {
+  const topic = useSeen(shown.topic);
   const [form, bind] = useFields({ partitions: String(topic.partitions.length + 1) });
   return (
     <Form
       title="Add partitions"
       verb="Add"
       close={close}
-      submit={() => change("POST", pathOf("topics", topic.name, "/partitions"), form)}
-      command={command("topic", "add-partitions", named(topic.name), "-p", form.partitions)}
+      submit={() => change("POST", topicPath(topic, "/partitions"), { partitions: plainNumber(form.partitions) })}
+      command={command("topic", "add-partitions", named(topic.name), "-p", plainNumber(form.partitions))}
     >
       <p>Keys will go to other partitions than before, and the number cannot be lowered again.</p>
       <Field label="New total" required {...bind("partitions")} />
@@ -134,40 +150,80 @@ function AddPartitions({ topic, close }: Close & { topic: Topic }) {
 
 /** The offsets of these partitions that come before `limit`. */
 const offsetsIn = (partitions: Topic["partitions"], limit = Infinity) =>
-  sum(partitions.map((p) => Math.max(Math.min(sum([p.end]), limit) - sum([p.start]), 0)));
+  sum(
+    partitions.map(({ start, end }) =>
+      start === null || end === null ? null : Math.max(Math.min(+String(end), limit) - +String(start), 0),
+    ),
+  );
 
-const Deletion = ({ of, limit }: { of: Topic["partitions"]; limit?: number }) => (
-  <Notice tone="warn">
-    {of.some((p) => p.start === null || p.end === null)
-      ? "A partition does not answer, so the number of records is not known."
-      : `This deletes up to ${plural(offsetsIn(of, limit), "record")}, and cannot be undone.`}
-  </Notice>
-);
+function Deletion({ of, limit }: { of: Topic["partitions"]; limit?: number }) {
+  const offsets = offsetsIn(of, limit);
+  return (
+    <Notice tone="warn">
+      {offsets === null
+        ? "A partition does not answer, so the number of records is not known."
+        : `This deletes up to ${plural(offsets, "record")}, and cannot be undone.`}
+    </Notice>
+  );
+}
 
-function Trim({ topic: { name, partitions }, close }: Close & { topic: Topic }) {
+/** Records that arrive while the form is open are not in its count, and stay. */
+function Trim({ close, ...shown }: Close & { topic: Topic }) {
+  const topic = useSeen(shown.topic);
   const [form, bind] = useFields({ partition: "", offset: "" });
-  const chosen = partitions.filter((p) => !form.partition.trim() || p.id === +form.partition);
+  const [partition, offset] = [plainNumber(form.partition), plainNumber(form.offset)];
+  const chosen = topic.partitions.filter((p) => !partition || `${p.id}` === partition);
+  const isBeyond = (end: Long | null) => end !== null && BigInt(offset) > BigInt(String(end));
+  const badPartition = chosen.length === 0 ? `Type a number from 0 to ${topic.partitions.length - 1}.` : undefined;
+  const badOffset =
+    numberProblem(offset) ??
+    (!offset || badPartition
+      ? undefined
+      : chosen.length > 1
+        ? "An offset needs a partition."
+        : isBeyond(chosen[0].end)
+          ? `The partition ends at offset ${count(chosen[0].end)}.`
+          : undefined);
+  const isValid = !badPartition && !badOffset;
+  const before = () => chosen.map((p) => ({ partition: p.id, offset: offset ? readData(offset) : p.end }));
   return (
     <Form
       title="Delete the oldest records"
       verb="Delete records"
-      confirm={name}
+      confirm={topic.name}
       close={close}
-      submit={() => change("POST", pathOf("topics", name, "/trim"), form)}
+      disabled={!isValid || offsetsIn(chosen) === null}
+      submit={() => change("POST", topicPath(topic, "/trim"), { before: before() })}
       command={command(
         "topic",
         "delete-records",
-        named(name),
-        option("--partition", form.partition),
+        named(topic.name),
+        option("--partition", partition),
         "--before",
-        form.offset || "end",
+        offset || "end",
       )}
     >
       <div class="pair">
-        <Field label="Partition" placeholder="all" {...bind("partition")} />
-        <Field label="Before the offset" placeholder="the end: all records" {...bind("offset")} />
+        <Field label="Partition" placeholder="all" problem={badPartition} {...bind("partition")} />
+        <Field label="Before the offset" placeholder="the end: all records" problem={badOffset} {...bind("offset")} />
       </div>
-      <Deletion of={chosen} limit={/^\s*\d+\s*$/.test(form.offset) ? +form.offset : Infinity} />
+      {isValid && <Deletion of={chosen} limit={offset ? +offset : Infinity} />}
+    </Form>
+  );
+}
+
+function Delete({ topic, close }: Close & { topic: Topic }) {
+  const seen = useSeen(topic);
+  return (
+    <Form
+      title="Delete the topic"
+      verb="Delete"
+      confirm={topic.name}
+      close={close}
+      command={command("topic", "delete", named(topic.name))}
+      submit={() => change("DELETE", topicPath(seen)).then(() => go("topics"))}
+    >
+      <Deletion of={(seen.id === topic.id ? topic : seen).partitions} />
     </Form>
   );
 }
@@ -213,26 +269,16 @@ function Readers({ name }: { name: string }) {
 
 export function TopicPage({ name }: { name: string }) {
   const found = usePoll<Topic>(pathOf("topics", name));
-  const subjects = useSubjects();
+  const subjects = usePoll<string[]>(useSubjectsPath(), 10_000);
   const { registry } = useSession();
   const topic = found.data;
-  const store = useStoreStatus(name);
+  const store = useStoreStatus(found.error ? undefined : topic?.name);
+  const mirror = useDetail<Mirror[]>("mirrors", 10_000)?.find((m) =>
+    m.topics.some((t) => t.name === name && !t.ended && t.partitions),
+  );
   const uploaded = store?.remote_bytes != null;
   const own = ["value", "key"].filter((part) => subjects.data?.includes(`${name}-${part}`));
   const partitions = topic?.partitions ?? [];
-  const known = partitions.filter((p) => p.start !== null && p.end !== null);
-  const remove = (close: () => void) => (
-    <Form
-      title="Delete the topic"
-      verb="Delete"
-      confirm={name}
-      close={close}
-      command={command("topic", "delete", named(name))}
-      submit={() => change("DELETE", pathOf("topics", name)).then(() => go("topics"))}
-    >
-      <Deletion of={partitions} />
-    </Form>
-  );
   const schema = () =>
     own.length > 0 ? (
       <>
@@ -248,7 +294,7 @@ export function TopicPage({ name }: { name: string }) {
     ) : (
       <>
         <Failure of={subjects} />
-        {!subjects.error && (
+        {!subjects.error && (subjects.data || !registry) && (
           <Empty>
             {registry ? `There is no subject ${name}-value. ` : "The console has no schema registry."}
             {registry && <Action label="Register a schema" form={(close) => <Register name={`${name}-value`} close={close} />} />}
@@ -264,16 +310,18 @@ export function TopicPage({ name }: { name: string }) {
         <>
           <State is={topic?.trouble ?? ""} />
           {topic?.masked && <State is="masked" />}
+          {mirror && <State is="mirrored" />}
         </>
       }
       actions={
         topic && (
           <>
             <a href={withQuery("flow", { around: `topic:${name}` })}>Show in the flow</a>
-            <Action label="Import" form={(close) => <Import topic={topic} close={close} />} />
+            {mirror && <a href={link("mirrors", mirror.name)}>Show its mirror</a>}
+            {!mirror && <Action label="Import" form={(close) => <Import topic={topic} close={close} />} />}
             {uploaded && <Action label="Branch" form={(close) => <Branch name={name} close={close} />} />}
-            <Action label="Delete" form={remove} />
-            <Action label="Produce" kind="primary" form={(close) => <Produce topic={topic} close={close} />} />
+            <Action label="Delete" form={(close) => <Delete topic={topic} close={close} />} />
+            {!mirror && <Action label="Produce" kind="primary" form={(close) => <Produce topic={topic} close={close} />} />}
           </>
         )
       }
@@ -281,13 +329,13 @@ export function TopicPage({ name }: { name: string }) {
         topic && {
           Partitions: count(partitions.length),
           Replicas: count(partitions[0]?.replicas.length),
-          Offsets: count(known.length === partitions.length ? offsetsIn(known) : null),
-          Size: bytes(partitions.some((p) => p.bytes !== null) ? sum(partitions.map((p) => p.bytes)) : null),
+          Offsets: count(offsetsIn(partitions)),
+          Size: bytes(sum(partitions.map((p) => p.bytes))),
           ...(uploaded && { "In the object store": bytes(store.remote_bytes) }),
           Written: rate(topic.rate),
           Retention: (
             <SettingButton
-              topic={name}
+              topic={topic}
               name={topic["cleanup.policy"] === "compact" ? "cleanup.policy" : "retention.ms"}
               label={retentionOf(topic)}
             />
@@ -304,7 +352,7 @@ export function TopicPage({ name }: { name: string }) {
             Partitions: () => <Partitions topic={topic} />,
             Groups: () => <Readers name={name} />,
             Schema: schema,
-            Config: () => <Settings path={pathOf("topics", name, "/config")} topic={name} />,
+            Config: () => <Settings path={pathOf("topics", name, "/config")} topic={topic} />,
             ACLs: () => <Acls topic={name} />,
           }}
         />

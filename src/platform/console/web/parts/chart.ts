@@ -1,5 +1,5 @@
 import uPlot from "uplot";
-import { compact } from "../lib/format";
+import { compact, time } from "../lib/format";
 import type { Widget } from "./layout";
 import type { ChartProps } from "./widgets";
 
@@ -16,7 +16,7 @@ export function mount(element: HTMLElement, props: () => ChartProps): Widget {
     ticks: { show: false },
     grid: { stroke: colour("--line"), width: 1 },
   };
-  const clock = (seconds: number) => new Date(seconds * 1000).toLocaleTimeString("en-GB");
+  const clock = (seconds: number) => time(seconds * 1000).slice(11, 19);
   const plot = new uPlot(
     {
       ...size(),
@@ -28,7 +28,7 @@ export function mount(element: HTMLElement, props: () => ChartProps): Widget {
         { ...axis, size: 46, values: (_, ticks) => ticks.map(compact) },
       ],
       series: [
-        { label: "Time", value: (_, seconds) => (seconds ? clock(seconds) : "") },
+        { label: "Time", value: (_, seconds) => (seconds ? `${clock(seconds)} UTC` : "") },
         ...Object.keys(props().lines).map((label, i) => ({
           label,
           width: 1.5,

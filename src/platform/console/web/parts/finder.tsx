@@ -1,9 +1,10 @@
 // Ctrl-K: finds a name of any kind.
 import { useState } from "preact/hooks";
-import { usePoll, withQuery } from "../lib/api";
+import { failedDetails, useDetail, withQuery } from "../lib/api";
 import { go, link } from "../lib/location";
-import { type Connector, type Listed, type SqlCatalog, queriesOf, sourcesOf, useSession } from "../lib/shapes";
+import { type Connector, type Listed, type Mirror, type SqlCatalog, queriesOf, sourcesOf, useSession } from "../lib/shapes";
 import { type Close, Modal } from "./form";
+import { Notice } from "./layout";
 
 export function Finder({ close }: Close) {
   const session = useSession();
@@ -11,7 +12,7 @@ export function Finder({ close }: Close) {
   const [chosen, setChosen] = useState(0);
   const query = { q: text, limit: 6, brief: true, internal: text.startsWith("_") };
   const useNames = (path: string | null) =>
-    usePoll<Listed<{ name: string }>>(path && withQuery(path, query), Infinity, true).data?.rows ?? [];
+    useDetail<Listed<{ name: string }>>(path && withQuery(path, query), Infinity, true)?.rows ?? [];
   const matching = (names: string[]) =>
     names
       .filter((name) =>
@@ -22,16 +23,18 @@ export function Finder({ close }: Close) {
       )
       .slice(0, 6);
   const named = (rows: { name: string }[] = []) => matching(rows.map((row) => row.name));
-  const catalog = usePoll<SqlCatalog>(session.sql && "sql/queries", Infinity).data;
+  const catalog = useDetail<SqlCatalog>(session.sql && "sql/queries", Infinity);
+  const errors = [...new Set(Object.values(failedDetails.use()))];
   const found = [
     ...named(useNames("topics")).map((name) => ["topic", name, link("topics", name)]),
     ...named(useNames("groups")).map((name) => ["group", name, link("groups", name)]),
     ...named(useNames(session.registry && "subjects")).map((name) => ["schema", name, link("schemas", name)]),
-    ...named(usePoll<Connector[]>(session.connect && "connectors", Infinity).data).map((name) => [
+    ...named(useDetail<Connector[]>(session.connect && "connectors", Infinity)).map((name) => [
       "connector",
       name,
       link("connectors", name),
     ]),
+    ...named(useDetail<Mirror[]>("mirrors", Infinity)).map((name) => ["mirror", name, link("mirrors", name)]),
     ...named(sourcesOf(catalog)).map((name) => ["SQL", name, withQuery("sql", { text: `DESCRIBE \`${name}\`;` })]),
     ...matching(queriesOf(catalog).map((q) => q.id)).map((id) => ["query", id, withQuery("sql", { tab: "queries", open: id })]),
   ];
@@ -48,7 +51,7 @@ export function Finder({ close }: Close) {
         class="finder"
         role="combobox"
         aria-label="Find a name"
-        placeholder="A topic, group, schema, connector or query"
+        placeholder="A topic, group, schema, connector, mirror or query"
         aria-expanded="true"
         aria-controls="found"
         aria-activedescendant={found[chosen] && `found-${chosen}`}
@@ -56,6 +59,7 @@ export function Finder({ close }: Close) {
         onInput={(e) => (setText(e.currentTarget.value), setChosen(0))}
         onKeyDown={pressed}
       />
+      {errors.length > 0 && <Notice tone="warn">Some names are missing. {errors.join(" ")}</Notice>}
       <div id="found" role="listbox" aria-label="Names" tabIndex={0}>
         {found.map(([kind, name], i) => (
           <div

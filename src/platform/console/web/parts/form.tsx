@@ -1,9 +1,9 @@
 // Forms in dialogs. Each shows the command that does the same.
 import type { ComponentChildren as Children } from "preact";
 import { useEffect, useId, useRef, useState } from "preact/hooks";
-import { call, writeJson } from "../lib/api";
+import { attempts, call, writeJson } from "../lib/api";
 import { useSession } from "../lib/shapes";
-import { Code, Notice } from "./layout";
+import { Code, Notice, announce } from "./layout";
 
 export type Close = { close: () => void };
 
@@ -12,7 +12,9 @@ export function Modal({ label, close, wide, children }: Close & { label: string;
   useEffect(() => {
     const opener = document.activeElement as HTMLElement;
     dialog.current!.showModal();
-    return () => opener.focus();
+    attempts.forget();
+    announce();
+    return () => (attempts.forget(), opener.focus());
   }, []);
   return (
     <dialog ref={dialog} aria-label={label} class={wide ? "wide" : ""} onClose={close}>
@@ -119,7 +121,7 @@ interface FieldProps {
   hint?: Children;
   problem?: string;
   placeholder?: string;
-  type?: "text" | "password" | "datetime-local";
+  type?: "text" | "password";
   required?: boolean;
   /** Values, or values with their labels. */
   options?: string[] | Record<string, string>;
@@ -171,20 +173,36 @@ export const Check = ({ checked, set, children }: { checked: boolean; set: (chec
   </label>
 );
 
-/** Asks what a form would do, whenever `body` changes. Null asks nothing. */
+/** Asks what a form would do, whenever `body` changes, and after a refusal. Null asks nothing. */
 export function usePreview<T>(path: string, body: unknown): { data?: T; error?: string } {
-  const asked = body === null ? "" : writeJson(body);
+  const asked = body === null ? "" : path + writeJson(body);
   const [state, setState] = useState<{ asked?: string; data?: T; error?: string }>({});
   useEffect(() => {
     if (!asked) return;
     const running = new AbortController();
-    call<T>("POST", path, { body, signal: running.signal }).then(
-      (data) => setState({ asked, data }),
-      (error) => running.signal.aborted || setState({ asked, error: error.message }),
-    );
-    return () => running.abort();
-  }, [path, asked]);
+    const ask = () =>
+      call<T>("POST", path, { body, signal: running.signal }).then(
+        (data) => setState({ asked, data }),
+        (error) => running.signal.aborted || setState({ asked, error: error.message }),
+      );
+    ask();
+    addEventListener("refused", ask);
+    return () => (running.abort(), removeEventListener("refused", ask));
+  }, [asked]);
   return state.asked === asked ? state : {};
+}
+
+/** The value as it was when the form opened, although the page behind it keeps asking. A refusal renews it. */
+export function useSeen<T>(value: T) {
+  const seen = useRef(value);
+  const [renews, setRenews] = useState<{ old: T }>();
+  useEffect(() => {
+    const refused = () => setRenews({ old: seen.current });
+    addEventListener("refused", refused);
+    return () => removeEventListener("refused", refused);
+  }, []);
+  if (renews?.old === seen.current) seen.current = value;
+  return seen.current;
 }
 
 /** The values of a form, and the props that tie a Field to one of them. */

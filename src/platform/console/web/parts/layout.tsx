@@ -1,10 +1,11 @@
 // The pieces of which every page is made.
 import type { ComponentChildren as Children } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import type { Polled } from "../lib/api";
+import { type Polled, failedDetails } from "../lib/api";
 import { duration, jsonTokens } from "../lib/format";
 import { param, setParams } from "../lib/location";
 import { useSession } from "../lib/shapes";
+import { store } from "../lib/store";
 
 interface PageProps {
   title: string;
@@ -14,6 +15,22 @@ interface PageProps {
   actions?: Children;
   figures?: Record<string, Children>;
   children: Children;
+}
+
+const announcement = store<{ path: string; content: Children } | undefined>(undefined);
+/** Says on the present page what a form has done, until the user leaves it or opens another form. */
+export const announce = (content?: Children) => announcement.set(content ? { path: location.pathname, content } : undefined);
+
+function PageNotices() {
+  const said = announcement.use();
+  const errors = [...new Set(Object.values(failedDetails.use()))];
+  useEffect(() => void (said && said.path !== location.pathname && announce()));
+  return (
+    <>
+      {said?.path === location.pathname && <Notice>{said.content}</Notice>}
+      {errors.length > 0 && <Notice tone="warn">A part of this page is missing. {errors.join(" ")}</Notice>}
+    </>
+  );
 }
 
 export function Page({ title, parent, badge, actions, figures, children }: PageProps) {
@@ -36,16 +53,24 @@ export function Page({ title, parent, badge, actions, figures, children }: PageP
           ))}
         </dl>
       )}
+      <PageNotices />
       {children}
     </>
   );
 }
 
+/** The search and the order that each tab had when the user left it, by its path and name. */
+const lastListings = new Map<string, Record<string, string>>();
+
 /** The first tab is the default. The URL holds the choice. */
 export function Tabs({ tabs }: { tabs: Record<string, () => Children> }) {
   const names = Object.keys(tabs);
   const chosen = names.find((name) => name.toLowerCase() === param("tab")) ?? names[0];
-  const choose = (name: string) => setParams({ tab: name.toLowerCase(), open: "", q: "", sort: "", desc: "", row: "" }, false);
+  const choose = (name: string) => {
+    lastListings.set(`${location.pathname} ${chosen}`, { q: param("q"), sort: param("sort"), desc: param("desc") });
+    const last = lastListings.get(`${location.pathname} ${name}`);
+    setParams({ tab: name.toLowerCase(), open: "", q: "", sort: "", desc: "", row: "", ...last }, false);
+  };
   return (
     <>
       <div class="tabs">
@@ -109,8 +134,8 @@ export const Facts = ({ of }: { of: Record<string, Children> }) => (
 );
 
 const tones = {
-  bad: /^(failed|error|offline|fenced|dead|unavailable|full|deny|hanging|incompatible|unresponsive|differs|skipping)$/,
-  warn: /^(under-replicated|waiting|growing|unverified|silent|unassigned|restarting|isolated|.*rebalanc.*|no member|not polling|slow|throttled|hot partition|open transaction)$/,
+  bad: /^(failed|failing|error|offline|fenced|dead|unavailable|full|deny|hanging|incompatible|unresponsive|differs|skipping)$/,
+  warn: /^(under-replicated|warning|degraded|waiting|growing|.* paused|.* stopped|silent|unassigned|restarting|isolated|.*rebalanc.*|no member|not polling|slow|throttled|hot partition|open transaction)$/,
   good: /^(running|alive|stable|ok|leader|allow|compatible|keeping up|catching up|following)$/,
 };
 

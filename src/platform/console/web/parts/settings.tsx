@@ -1,10 +1,10 @@
 // The settings of a topic or a broker: changed keys first, each with its unit, source and description.
 import { useState } from "preact/hooks";
-import { change, pathOf, usePoll } from "../lib/api";
+import { change, usePoll } from "../lib/api";
 import { command, named, plainSetting, plural, setting } from "../lib/format";
 import { param } from "../lib/location";
-import { useSession } from "../lib/shapes";
-import { Action, type Close, Field, Form, Modal, usePreview } from "./form";
+import { type Topic, topicPath, useSession } from "../lib/shapes";
+import { Action, type Close, Field, Form, Modal, usePreview, useSeen } from "./form";
 import { Failure, Notice, Search } from "./layout";
 import { Table } from "./table";
 
@@ -18,15 +18,18 @@ interface Setting {
 }
 
 /** With `resets`, it removes the topic's own value. */
-function EditSetting({ topic, of, resets, close }: Close & { topic: string; of: Setting; resets?: boolean }) {
-  const path = pathOf("topics", topic, "/config");
+function EditSetting({ resets, close, ...shown }: Close & { topic: Topic; of: Setting; resets?: boolean }) {
+  const [topic, of] = [useSeen(shown.topic), useSeen(shown.of)];
   const [text, setText] = useState(of.value ?? "");
   const value = resets ? null : plainSetting(of.name, text);
   const hasUnit = /\.ms$|bytes/.test(of.name);
   const units = of.name.endsWith("ms") ? "90 min, 12 hours or 2 weeks" : "500 MiB or 2 GB";
   const isUnderstood = !hasUnit || value === null || /^-?\d+$/.test(value);
   const body = { changes: { [of.name]: value } };
-  const preview = usePreview<{ deleted: number }>(pathOf("topics", topic, "/config/preview"), isUnderstood ? body : null);
+  const preview = usePreview<{ deleted: number; segment_ms: string }>(
+    topicPath(topic, "/config/preview"),
+    isUnderstood ? body : null,
+  );
   const deleted = preview.data?.deleted;
   return (
     <Form
@@ -34,9 +37,9 @@ function EditSetting({ topic, of, resets, close }: Close & { topic: string; of: 
       verb={resets ? "Use the default" : "Save"}
       close={close}
       disabled={!preview.data}
-      confirm={deleted ? topic : undefined}
-      submit={() => change("PATCH", path, body)}
-      command={command("topic", "alter", named(topic), resets ? ["--unset", of.name] : ["--set", `${of.name}=${value}`])}
+      confirm={deleted ? topic.name : undefined}
+      submit={() => change("PATCH", topicPath(topic, "/config"), { ...body, seen: { [of.name]: of.value } })}
+      command={command("topic", "alter", named(topic.name), resets ? ["--unset", of.name] : ["--set", `${of.name}=${value}`])}
     >
       <p>{of.doc}</p>
       {resets ? (
@@ -55,13 +58,19 @@ function EditSetting({ topic, of, resets, close }: Close & { topic: string; of: 
         />
       )}
       {resets && preview.error && <Notice tone="bad">{preview.error}</Notice>}
-      {!!deleted && <Notice tone="warn">This deletes up to {plural(deleted, "record")}, and cannot be undone.</Notice>}
+      {!!deleted && (
+        <Notice tone="warn">
+          This deletes up to {plural(deleted, "record")}, and cannot be undone. Brokers delete whole segments within minutes, but
+          a record that shares its segment with younger ones stays until they expire too. A segment spans at most{" "}
+          {setting("segment.ms", preview.data!.segment_ms)}. Trim deletes records at once.
+        </Notice>
+      )}
     </Form>
   );
 }
 
 /** A button that opens the form of one setting of a topic. */
-export function SettingButton({ topic, name, label }: { topic: string; name: string; label: string }) {
+export function SettingButton({ topic, name, label }: { topic: Topic; name: string; label: string }) {
   const isReadOnly = useSession().read_only;
   return isReadOnly ? (
     label
@@ -70,8 +79,8 @@ export function SettingButton({ topic, name, label }: { topic: string; name: str
   );
 }
 
-function FetchedSetting({ topic, name, close }: Close & { topic: string; name: string }) {
-  const all = usePoll<Setting[]>(pathOf("topics", topic, "/config"), Infinity);
+function FetchedSetting({ topic, name, close }: Close & { topic: Topic; name: string }) {
+  const all = usePoll<Setting[]>(topicPath(topic, "/config"), Infinity);
   const of = all.data?.find((s) => s.name === name);
   if (of) return <EditSetting topic={topic} of={of} close={close} />;
   return all.error ? (
@@ -82,7 +91,7 @@ function FetchedSetting({ topic, name, close }: Close & { topic: string; name: s
 }
 
 /** Only the settings of a `topic` can be edited. */
-export function Settings({ path, topic }: { path: string; topic?: string }) {
+export function Settings({ path, topic }: { path: string; topic?: Topic }) {
   const all = usePoll<Setting[]>(path, 10_000);
   const rank = (s: Setting) => (s.source === "topic" ? 0 : s.source === "default" ? 2 : 1);
   const rows = all.data

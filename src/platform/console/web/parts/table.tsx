@@ -7,9 +7,10 @@ import { param, setParams } from "../lib/location";
 import type { Listed } from "../lib/shapes";
 import { Empty, Failure } from "./layout";
 
-const rowHeight = 30;
 const pageRows = 50;
-export const phone = matchMedia("(max-width: 700px)"); // as in style.css
+// These two are as in style.css.
+export const phone = matchMedia("(max-width: 700px)");
+const touch = matchMedia("(max-width: 700px), (pointer: coarse)");
 
 export interface Column<Row> {
   title: string;
@@ -70,6 +71,7 @@ function stepRow(event: KeyboardEvent) {
 export function Table<Row>({ label, columns: offered, rows, empty, selected, keyOf, window }: TableProps<Row>) {
   const columns = offered.filter((column) => column !== false).filter((column) => !column.minor || !phone.matches);
   const total = window?.total ?? rows?.length ?? 0;
+  const rowHeight = touch.matches ? 45 : 30;
   const scroller = useRef<HTMLDivElement>(null);
   const [, redraw] = useState({});
   const options = {
@@ -87,6 +89,7 @@ export function Table<Row>({ label, columns: offered, rows, empty, selected, key
   list.setOptions(options);
   useLayoutEffect(() => list._didMount(), []);
   useLayoutEffect(() => list._willUpdate());
+  useLayoutEffect(() => list.measure(), [rowHeight]);
   useLayoutEffect(() => {
     if (window) scroller.current!.scrollTop = +param("row") * rowHeight;
   }, [!window, window && param("q") + param("sort") + param("desc")]);
