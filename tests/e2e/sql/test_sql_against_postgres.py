@@ -130,16 +130,18 @@ def relational_queries(condition):
     """By name: the kind of the result, the query, and PostgreSQL's. The values of the result are compared."""
     numbers = "COUNT(*) AS n, COUNT(i1) AS known, SUM(i1) AS total, SUM(m1) AS amount, AVG(i2) AS mean, STDDEV_SAMP(i2) AS spread"
     extremes = "MIN(s1) AS low, MAX(l1) AS high"
+    # PostgreSQL rounds a large deviation to twice the scale of its argument, which is 0 for an integer.
+    exact = numbers.replace("STDDEV_SAMP(i2)", "STDDEV_SAMP(i2::numeric(30, 15))")
     return {
         "by_key": (
             "TABLE",
             f"SELECT k, AS_VALUE(k) AS id, {numbers}, {extremes}, COUNT_DISTINCT(s2) AS kinds FROM events WHERE {condition.ours} GROUP BY k",
-            f"SELECT k AS id, {numbers}, {extremes}, COUNT(DISTINCT s2) AS kinds FROM events WHERE {condition.theirs} GROUP BY k",
+            f"SELECT k AS id, {exact}, {extremes}, COUNT(DISTINCT s2) AS kinds FROM events WHERE {condition.theirs} GROUP BY k",
         ),
         "by_values": (
             "TABLE",
             f"SELECT p1, s1, AS_VALUE(p1) AS p, AS_VALUE(s1) AS s, {numbers} FROM events GROUP BY p1, s1 HAVING COUNT(*) > 1",
-            f"SELECT p1 AS p, s1 AS s, {numbers} FROM events GROUP BY p1, s1 HAVING COUNT(*) > 1",
+            f"SELECT p1 AS p, s1 AS s, {exact} FROM events GROUP BY p1, s1 HAVING COUNT(*) > 1",
         ),
         "by_minute": (
             "TABLE",
