@@ -79,6 +79,7 @@ void Graph::add_table_store(size_t node, const Materialized& store, bool time_or
   StoreSpec spec{.name = store.name, .kind = store_kind_for(windows), .time_ordered = time_ordered};
   if (spec.kind != StoreKind::key_value && windows.retention_ms > 0) spec.retention_ms = windows.retention_ms;
   add_store(node, std::move(spec), store.formats);
+  if (status) stores.back().is_table = true;
 }
 
 size_t Graph::add_topic(Topic topic) {

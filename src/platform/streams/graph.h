@@ -51,6 +51,7 @@ struct Graph {
     size_t node;
     size_t changelog;
     StoreLocation location{};
+    bool is_table = false;  ///< a TableReader can read it
   };
 
   /// The new node has the key of its parents.

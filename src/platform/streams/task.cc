@@ -26,6 +26,7 @@ struct InputQueue {
   bool wins_ties = false;
   bool comes_first = false;  // a table with versions
   bool expects_more = false;
+  bool idles = false;
 
   std::deque<client::FetchedBatch> batches;
   std::vector<client::FetchedRecord> views;        // for FetchedBatch::rest
@@ -132,6 +133,8 @@ class GraphTask final : public Task, private OperatorContext {
   void add(size_t input, client::FetchedBatch batch) override { inputs_[input].push(std::move(batch)); }
   size_t queued_bytes(size_t input) const override { return inputs_[input].bytes; }
   void expect_more(size_t input, bool expected) override { inputs_[input].expects_more = expected; }
+  void idle_for(size_t input, bool idles) override { inputs_[input].idles = idles; }
+  void flush_each_record(bool flushes) override { flushes_each_record_ = flushes; }
 
   [[gnu::flatten]] Result<size_t> process(size_t records_max) override {
     InputQueue* const only = only_input();
@@ -151,7 +154,7 @@ class GraphTask final : public Task, private OperatorContext {
     return count;
   }
 
-  Status flush() override {
+  [[gnu::noinline]] Status flush() override {
     TRY(status_);
     for (const auto& step : operators_) {
       if (step) step->flush();
@@ -211,7 +214,7 @@ class GraphTask final : public Task, private OperatorContext {
   InputQueue* only_input() {
     InputQueue* only = nullptr;
     for (InputQueue& input : inputs_) {
-      if (input.records.empty() && !input.expects_more) continue;
+      if (input.records.empty() && !input.expects_more && !input.idles) continue;
       if (only != nullptr) return nullptr;
       only = &input;
     }
@@ -222,16 +225,20 @@ class GraphTask final : public Task, private OperatorContext {
   // expects more, because its next record may be the oldest.
   InputQueue* oldest_input() {
     InputQueue* oldest = nullptr;
-    bool complete = true;
+    int64_t complete_before_ms = INT64_MAX;
     for (InputQueue& input : inputs_) {
       if (!ready(input)) {
-        complete = complete && !input.expects_more;
+        if (input.idles)
+          complete_before_ms = std::min(complete_before_ms, input.comes_first ? input.time_ms : INT64_MIN);
+        if (input.expects_more) complete_before_ms = INT64_MIN;
       } else if (input.comes_first) {
         return &input;
       } else if (!oldest || input.rank() < oldest->rank()) {
         oldest = &input;
       }
     }
+    const bool complete =
+        complete_before_ms == INT64_MAX || (oldest != nullptr && oldest->rank().first < complete_before_ms);
     return complete && !waiting_ ? oldest : nullptr;
   }
 
@@ -289,6 +296,8 @@ class GraphTask final : public Task, private OperatorContext {
       stream_time_ms_ = std::max(stream_time_ms_, input.head.timestamp_ms);
       source->forward(input.head);
     }
+    if (flushes_each_record_) [[unlikely]]
+      (void)flush();  // process() returns its error
     ++input.counters->consumed;
     input.pop();
     if (input.records.empty()) refill(input);
@@ -371,6 +380,7 @@ class GraphTask final : public Task, private OperatorContext {
   int64_t* const limit_clock_ = topology_->holds_time ? &clocks_.emplace_back(kTimeMsMax) : nullptr;
   InputRecord failed_record_;
   bool waiting_ = false;
+  bool flushes_each_record_ = false;
   std::vector<std::unique_ptr<Operator>> operators_;
   std::vector<InputQueue> inputs_;
   std::vector<TopicCounters> topic_counters_;

@@ -97,6 +97,11 @@ class Task {
   /// While set, process() stops whenever this input is empty, because its next record may be the oldest. Set it
   /// while the partition has records that are not fetched yet (KIP-695).
   virtual void expect_more(size_t input, bool expected) = 0;
+  /// Like expect_more(), for records that may never come. A table with versions does not hold back a stream's record that
+  /// is older than the table's latest one.
+  virtual void idle_for(size_t input, bool idles) = 0;
+  /// While set, the cache is flushed after each record, so that every problem has a record as its cause.
+  virtual void flush_each_record(bool flushes) = 0;
   /// Processes queued records, always from the input whose next record has the least timestamp; in a tie, a
   /// table comes before a stream. Returns their number; only a few while the state is full(). Errors are
   /// final, and nothing may be committed after one: those of the state, of a Serde and of TaskOutput::report().

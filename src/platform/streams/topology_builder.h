@@ -23,6 +23,8 @@ struct Placement {
   bool by_raw_key = false;
   /// All records move, so that tasks of their own read the topic. A join can then wait for them without a deadlock.
   bool all = false;
+  /// Without `name`: the task reports keys that are not where one hash puts them. Joins always do.
+  bool tested = false;
 };
 
 struct Source {

@@ -78,6 +78,14 @@ def test_a_moved_record_is_named_by_its_own_position(node):
     assert_becomes(lambda: node.sql.table("SELECT total FROM t WHERE k = 'a';"), [[3_000_000_000]], "the sum", PATIENCE)
 
 
+def test_a_row_that_fails_behind_the_cache_is_named_by_its_record(node):
+    node.sql.run(EVENTS.format(1))
+    write(node, "e", ("a", {"n": 5}), ("b", {"n": 0}), ("a", {"n": 5}))
+    query = start(node, "CREATE TABLE t AS SELECT k, 100 / SUM(n) AS share FROM e GROUP BY k;")
+    skip(node, error_of(node, query, "offset 1 of e-0"))
+    assert_becomes(lambda: values(node, "T")[-1:], [{"SHARE": 10}], "the other rows", PATIENCE)
+
+
 def test_input_that_was_deleted_unread_stops_the_query(node):
     node.sql.run(EVENTS.format(1))
     query = start(node, "CREATE TABLE t AS SELECT k, COUNT(*) AS c FROM e GROUP BY k;")
@@ -151,3 +159,21 @@ def test_a_headless_query_keeps_its_state_across_restarts(node, folder):
             write(node, "e", ("a", {"n": 2**31 - 1}))
             assert_becomes(lambda: values(node, "T")[-1:], [{"TOTAL": total}], "the sum", PATIENCE)
             server.stop(60)
+
+
+def test_a_query_of_the_first_plan_version_stops_at_keys_of_another_hash(node, folder):
+    file = pathlib.Path(folder, "queries.sql")
+    file.write_text(f"{EVENTS.format(4)} CREATE TABLE t AS SELECT k, COUNT(*) AS c FROM e GROUP BY k;")
+    # An internal topic without a suffix is what such a query has left behind.
+    assert millrace(node, "topic", "create", "_confluent-ksql-oldquery_CTAS_T_0-left")[0] == 0
+    with SqlServer(folder, node.bootstrap, ["ksql.service.id=old", f"ksql.queries.file={file}"]) as server:
+        server.start()
+        eventually(lambda: "T" in millrace(node, "topic", "list")[1].split(), PATIENCE)
+        write(node, "e", *((f"u{n}", {"n": 1}) for n in range(100)))
+        assert_becomes(lambda: len(values(node, "T")), 100, "one hash is no problem", PATIENCE)
+        server.stop(60)
+        lines = "".join(f"u{n}:{{}}\n" for n in range(100))
+        assert millrace(node, "produce", "e", "--key-separator", ":", given=lines)[0] == 0
+        server.start()
+        eventually(lambda: "create it again" in server.log(), PATIENCE)
+        assert len(values(node, "T")) == 100, "no key has a second row"

@@ -173,7 +173,7 @@ def test_the_life_of_one_server(folder, brokers):
         expect("and leaves no files", lambda: [name for name in os.listdir(server.state) if "transient" in name], [])
         join = "SELECT city FROM clicks LEFT JOIN people ON clicks.who = people.who EMIT CHANGES LIMIT 1;"
         assert server.sql.rows(join, {"max.task.idle.ms": "50"}) == [[None]], "max.task.idle.ms ends"
-        with server.sql.query(join, {"max.task.idle.ms": "15000"}) as (_, rows):
+        with server.sql.query(join, {"max.task.idle.ms": "600000"}) as (_, rows):
             server.sql.run("INSERT INTO people (rowtime, who, city) VALUES (1, 'ann', 'Oslo');")
             sql.write("people", ["bob:Rome"])
             assert list(rows) == [["Oslo"]], "until then a join waits for its other input"

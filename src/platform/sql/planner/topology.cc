@@ -100,7 +100,8 @@ class PlanTranslator {
 
   streams::Placement placement(size_t index) const {
     const PlanInput& input = plan_->inputs[index];
-    if (!plan_->places_keys || !input.keyed) return {};
+    if (!input.keyed) return {};
+    if (!plan_->places_keys) return {.tested = !key_bytes_can_differ(*input.source)};
     const Source& source = *input.source;
     const auto same_topic = [&](const PlanInput& other) { return other.source->topic == source.topic; };
     const auto has_raw_key = [](const PlanInput& read) {

@@ -41,7 +41,7 @@ const char* key_that_skips(streams::ProblemKind kind) {
 Error stopped_by(const streams::Problem& problem, const std::string& query_id, bool can_resume) {
   const std::string_view message = problem.message.substr(0, 1'000);
   const char* key = key_that_skips(problem.kind);
-  // The cache has combined the updates of the row, so no single record is the cause.
+  // A window has closed, or the cache has combined the updates of a row. The next attempt then finds the record.
   if (problem.topic.empty()) {
     return {
         ErrorCode::invalid_record,

@@ -5,7 +5,7 @@ namespace millrace::streams {
 AggregateTable::AggregateTable(const Setup& setup, const Aggregation& aggregation)
     : StoredTable(setup, aggregation.store.formats, aggregation.emit),
       aggregator_(aggregation.aggregator()),
-      can_open_(aggregator_.open && defers_updates() && aggregation.windows.kind != WindowKind::sliding) {}
+      can_open_(aggregator_.open && may_defer_updates() && aggregation.windows.kind != WindowKind::sliding) {}
 
 AggregateTable::OpenRow* AggregateTable::search(ByteView key, Window window) {
   const auto found = open_rows_.find(place_of(key, window));
@@ -14,13 +14,15 @@ AggregateTable::OpenRow* AggregateTable::search(ByteView key, Window window) {
 
 void AggregateTable::open_row(ByteView key, Window window, const TableRow& row) {
   if (row.value.is_null()) return;
-  open_rows_.insert_or_assign(place_of(key, window),
-                              OpenRow{aggregator_.open(row.value), window, window, row.timestamp_ms});
+  OpenRow& open =
+      open_rows_[place_of(key, window)] = {aggregator_.open(row.value), window, window, row.timestamp_ms};
+  if (node_.sends_old_values) open.sent = open.memory.clone(row.value);
 }
 
 void AggregateTable::write_back(ByteView key, OpenRow& row) {
-  if (row.window != row.stored) store(key, row.stored, {}, row.timestamp_ms, row.timestamp_ms);
-  store(key, row.window, row.state->state(context_), row.timestamp_ms, row.timestamp_ms);
+  if (row.window != row.stored)
+    replace_late(key, row.stored, {{}, row.timestamp_ms}, std::exchange(row.sent, {}));
+  replace_late(key, row.window, {row.state->state(context_), row.timestamp_ms}, row.sent);
 }
 
 void AggregateTable::close_row(ByteView key, Window window) {

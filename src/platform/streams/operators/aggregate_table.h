@@ -22,6 +22,8 @@ class AggregateTable : public StoredTable {
     Window stored;  ///< where the store has the row
     Window window;  ///< differs for a session that has grown
     int64_t timestamp_ms;
+    Value sent{};  ///< the row that the children have got last, if they need old values
+    serde::Arena memory{};
   };
 
   /// A key has at most one open session, which is found with any window.

@@ -18,6 +18,7 @@ StoredTable::StoredTable(const Setup& setup, const Formats& formats, Emit emit)
   } else {
     store = windows_ = &setup.state.window(setup.store());
   }
+  coalesces_ = store->on_flush(nullptr);
   // If the store coalesces updates, only the last one of a key is forwarded, when the cache is flushed. The
   // old values in between are gone by then, so a table that sends them forwards each update at once.
   if (forwards_at_once_ && !node_.sends_old_values) {
@@ -72,6 +73,12 @@ void StoredTable::put(const Event& update, const Event& cause) {
   update.window = window;
   update.old_value = before;
   forward(update);
+}
+
+void StoredTable::replace_late(ByteView key, Window window, const TableRow& next, const Value& before) {
+  Event cause{};
+  cause.timestamp_ms = next.timestamp_ms;
+  if (!forwards_at_once_ || keys_.load(key, cause)) replace(cause, key, window, next, before);
 }
 
 bool StoredTable::store(ByteView key, Window window, const Value& row, int64_t timestamp_ms,

@@ -33,11 +33,12 @@ class StoredTable : public Operator {
   void forward_entry(const StoreEntry& entry, const Event& cause);
 
   /// Whether an update can wait until the next flush.
-  bool defers_updates() const { return !forwards_at_once_; }
+  bool may_defer_updates() const { return !forwards_at_once_ || coalesces_; }
+  /// As replace(), for an update that has waited, and so has no single cause.
+  void replace_late(ByteView key, Window window, const TableRow& next, const Value& before);
   /// The size of the last row that was read.
   size_t loaded_bytes() const { return loaded_bytes_; }
-  /// Stores a row of a table that defers_updates().
-  bool store(ByteView key, Window window, const Value& row, int64_t timestamp_ms, int64_t cause_ms);
+
   Value load(ByteView stored) {
     loaded_bytes_ = stored.size();
     return values_.load(stored);
@@ -49,6 +50,7 @@ class StoredTable : public Operator {
   SessionStore* sessions_ = nullptr;
 
  private:
+  bool store(ByteView key, Window window, const Value& row, int64_t timestamp_ms, int64_t cause_ms);
   bool has_key(const Event& event) {
     if (event.key.is_null()) count_dropped();
     return !event.key.is_null();
@@ -58,6 +60,7 @@ class StoredTable : public Operator {
   KeyCodec keys_;
   ValueCodec values_;
   bool forwards_at_once_;
+  bool coalesces_ = false;
   std::array<StateStore::Probe, kExpectedMax> probes_{};
 };
 

@@ -4,9 +4,10 @@
 //   key     timestamp i64 | 1 for left, 0 for right | key
 //   value   1 | count i32 | for each record: size i32 of the rest | 1 for left, 0 for right | value
 //
-// With Graph::holds_time that store only marks them, because their values are in the window store:
+// With Graph::holds_time that store has one mark for all records of a key and a time, so that no list grows:
 //
 //   key     1 for left, 0 for right | timestamp i64 | key
+//   value   1 | the value of the only record          0, if there are several; they are read from the window store
 #include <algorithm>
 
 #include "platform/streams/operators/codecs.h"
@@ -60,7 +61,7 @@ class StreamJoin final : public Operator {
         release_closed(event);
       const bool alone = !join_partners(event, key, side) && own.outer;
       if (alone && unjoined_ && !is_closed(time_ms, side)) {
-        marks_ ? mark(key, time_ms, side) : hold(key, *value, time_ms, side);
+        marks_ ? mark(key, *value, time_ms, side) : hold(key, *value, time_ms, side);
       } else if (alone) {
         send_joined(event, side, {});
       }
@@ -126,8 +127,16 @@ class StreamJoin final : public Operator {
     return concatenate(context_, {big_endian(time_ms), flag_of(side), key});
   }
 
-  void mark(ByteView key, int64_t time_ms, size_t side) {
-    unjoined_->put(unjoined_key(key, time_ms, side), flag_of(side), time_ms);
+  /// Call it before the record is in its window store.
+  void mark(ByteView key, ByteView value, int64_t time_ms, size_t side) {
+    bool is_first = true;
+    sides_[side].records.scan(key, time_ms, time_ms, ScanOrder::ascending, [&](const StoreEntry&) {
+      is_first = false;
+      return false;
+    });
+    unjoined_->put(unjoined_key(key, time_ms, side),
+                   concatenate(context_, {big_endian<uint8_t>(is_first), is_first ? value : ByteView()}),
+                   time_ms);
     *sides_[side].first_marked_ms = std::min(*sides_[side].first_marked_ms, time_ms);
   }
 
@@ -152,6 +161,7 @@ class StreamJoin final : public Operator {
       }
       const Scratch scratch(*this);
       const ByteView held = concatenate(context_, {entry.key});
+      const ByteView content = concatenate(context_, {entry.value});
       unjoined_->put(held, std::nullopt, stream_time_ms_);
       Event event = cause;
       event.timestamp_ms = time_ms;
@@ -162,6 +172,7 @@ class StreamJoin final : public Operator {
         if (!event.value.is_null()) send_joined(event, side, {});
         return true;
       };
+      if (!content.empty() && content[0] == 1) return send({.value = content.subspan(1)});
       sides_[side].records.scan(held.subspan(kKeyHeadBytes), time_ms, time_ms, ScanOrder::ascending, send);
       return true;
     });
@@ -255,7 +266,8 @@ Stream TopologyBuilder::join(Stream left, Stream right, const Join& how, JoinWin
                       {.name = how.name + suffix,
                        .kind = StoreKind::window,
                        .retention_ms = window.before_ms + window.after_ms + window.grace_ms + longer_ms,
-                       .retain_duplicates = true},
+                       .retain_duplicates = true,
+                       .reach_ms = window.before_ms + window.after_ms + 1},
                       formats);
   };
   add_side(outer ? "-outer-this-join-store" : "-this-join-store", how.left);

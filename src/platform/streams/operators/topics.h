@@ -30,12 +30,14 @@ class SourceOperator final : public Operator {
   bool read(const client::FetchedRecord& raw, Event& event, int32_t& home) {
     home = -1;
     if (placing_ == Placing::moved) return read_moved(raw, event);
-    if (placing_ == Placing::by_raw_key) {
+    // The reader can give a key to a record that has none.
+    const bool by_raw_key = placing_ == Placing::by_raw_key && raw.key;
+    if (by_raw_key) {
       home = home_of(raw.key);
       if (home >= 0) return true;
     }
     if (!read(raw.key, raw.value, event)) return false;
-    if (placing_ == Placing::by_decoded_key)
+    if (placing_ != Placing::none && !by_raw_key)
       home = home_of(event.key.is_null() ? OptionalBytes() : OptionalBytes(event.key.as_bytes()));
     return true;
   }

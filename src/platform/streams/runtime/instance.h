@@ -55,6 +55,9 @@ struct Instance {
   std::map<TaskId, std::shared_ptr<SharedTask>> tasks{};
   std::map<TaskId, TaskHosts> hosts{};
   std::map<TaskId, Task::InputRecord> failed_records{};  ///< until the task has passed them
+  /// The positions at which a flush has met a problem. Up to there the task flushes after each record.
+  std::map<TaskId, Offsets> failed_flushes{};
+  std::map<size_t, unsigned> excluded_hashes{};  ///< by sub-topology; see KeyPlacement
   std::optional<Offsets> first_ends{};  ///< of the external inputs when the application started; set once
   std::vector<Uuid> first_topic_ids{};  ///< set together with them
 

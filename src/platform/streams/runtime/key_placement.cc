@@ -6,11 +6,14 @@
 
 #include "client/partitioner.h"
 #include "platform/streams/graph.h"
+#include "platform/streams/runtime/instance.h"
+#include "platform/streams/table_reader.h"
 
 namespace millrace::streams {
 namespace {
 
 constexpr unsigned kJavaHash = 1, kLibrdkafkaHash = 2, kSaramaHash = 4;
+constexpr size_t kKeysExamined = 256;
 
 /// The partitioners that put the key into this partition.
 unsigned hashes_that_give(ByteView key, int32_t partition, int32_t partitions) {
@@ -24,42 +27,69 @@ unsigned hashes_that_give(ByteView key, int32_t partition, int32_t partitions) {
 
 }  // namespace
 
-KeyPlacement::KeyPlacement(const Topology& topology, const SubTopology& sub) {
+KeyPlacement::KeyPlacement(Instance& instance, size_t sub_topology)
+    : instance_(instance), sub_topology_(sub_topology) {
+  const Topology& topology = *instance.topology;
   bool is_joined_with_internal = false;
-  for (const std::vector<size_t>& group : topology.copartitioned) {
-    for (const ProcessorNode& node : topology.graph->nodes) {
-      if (!node.source || !std::ranges::contains(group, *node.topic) ||
-          !std::ranges::contains(sub.inputs, *node.topic))
-        continue;
-      if (topology.topics[*node.topic].role == TopicRole::external) {
-        window_bytes_[*node.topic] = key_suffix_bytes(node.windows.kind);
-      } else {
-        is_joined_with_internal = true;
-      }
+  for (const ProcessorNode& node : topology.graph->nodes) {
+    if (!node.source || node.sub_topology != sub_topology) continue;
+    const bool is_joined = std::ranges::any_of(
+        topology.copartitioned, [&](const auto& group) { return std::ranges::contains(group, *node.topic); });
+    if (topology.topics[*node.topic].role != TopicRole::external) {
+      is_joined_with_internal = is_joined_with_internal || is_joined;
+    } else if (is_joined || node.source->placement.tested) {
+      window_bytes_[*node.topic] = key_suffix_bytes(node.windows.kind);
     }
   }
   hashes_ = is_joined_with_internal ? kJavaHash : kJavaHash | kLibrdkafkaHash | kSaramaHash;
 }
 
+void KeyPlacement::share_findings() {
+  const std::lock_guard lock(instance_.mutex);
+  hashes_ = ~(instance_.excluded_hashes[sub_topology_] |= ~hashes_);
+}
+
+void KeyPlacement::examine(TaskState& state, int32_t partition, int32_t partitions) {
+  if (window_bytes_.empty() || partitions == 1) return;
+  const Graph& graph = *instance_.topology->graph;
+  const auto is_tested = [this](size_t topic) { return window_bytes_.contains(topic); };
+  const auto test = [&](const StoreEntry& row) {
+    hashes_ &= hashes_that_give(row.key, partition, partitions);
+    return true;
+  };
+  for (const Graph::Store& store : graph.stores) {
+    if (!store.is_table || store.location.sub_topology != sub_topology_ ||
+        !std::ranges::all_of(graph.nodes[store.node].inputs, is_tested))
+      continue;
+    // An error of the state fails the task at its first record.
+    (void)TableReader(*instance_.topology, store.location, {}).read(state, test, kKeysExamined);
+  }
+  share_findings();
+}
+
 Status KeyPlacement::check(const client::FetchedBatch& batch, size_t topic, int32_t partitions,
                            TaskOutput& output) {
   const auto tested = window_bytes_.find(topic);
-  if (tested == window_bytes_.end() || partitions == 1 || hashes_ == 0) return {};
+  if (tested == window_bytes_.end() || partitions == 1 || reported_ || batch.records.empty()) return {};
+  share_findings();
   for (const client::FetchedRecord& record : batch.records) {
     if (!record.key || record.key->size() < tested->second) continue;
     hashes_ &= hashes_that_give(record.key->first(record.key->size() - tested->second), batch.where.partition,
                                 partitions);
     if (hashes_ != 0) continue;
-    return output.report({.kind = ProblemKind::placement,
-                          .step = "Source",
-                          .message =
-                              "the producers of the join's inputs put equal keys into different partitions, "
-                              "so this query would miss rows. Drop it with DELETE TOPIC and create it again: "
-                              "a new query finds the keys in any partition",
-                          .topic = batch.where.topic,
-                          .partition = batch.where.partition,
-                          .offset = record.offset});
+    reported_ = true;
+    return output.report(
+        {.kind = ProblemKind::placement,
+         .step = "Source",
+         .message =
+             "the producers of the query's inputs put equal keys into different partitions, "
+             "so it would miss rows or have them twice. Drop it with DELETE TOPIC and create it again: "
+             "a new query finds the keys in any partition",
+         .topic = batch.where.topic,
+         .partition = batch.where.partition,
+         .offset = record.offset});
   }
+  share_findings();
   return {};
 }
 

@@ -77,6 +77,11 @@ Result<std::unique_ptr<OpenTask>> OpenTask::open(Instance& instance, const Topic
     task->inputs_.push_back(
         {{topic.name, id.partition}, layout.ids[sub.inputs[i]], i, topic.role == TopicRole::repartition});
     task->inputs_.back().partitions = partitions;
+    for (const ProcessorNode& node : topology.graph->nodes) {
+      if (node.topic != sub.inputs[i] || !node.moves_to) continue;
+      if (const auto moved = std::ranges::find(sub.inputs, *node.moves_to); moved != sub.inputs.end())
+        task->inputs_.back().moved_input = static_cast<size_t>(moved - sub.inputs.begin());
+    }
   }
   // `origin` ties the files to these changelog topics: state of a deleted topic of the same name is not
   // reused.
@@ -239,8 +244,13 @@ void OpenTask::activate() {
   // It closes no window, because it is not beyond the limit that was committed.
   if (holds_time_) (void)task_->limit_time(std::min(task_->time_limit_ms(), task_->stream_time_ms()));
   if (!holds_time_ && task_->time_limit_ms() != kTimeMsMax) next_time_ = {kTimeMsMax, {}};
-  if (const std::lock_guard known(instance_.mutex); instance_.failed_records.contains(id_))
-    failed_ = instance_.failed_records[id_];
+  {
+    const std::lock_guard known(instance_.mutex);
+    if (instance_.failed_records.contains(id_)) failed_ = instance_.failed_records[id_];
+    if (instance_.failed_flushes.contains(id_)) failed_flush_ = instance_.failed_flushes[id_];
+  }
+  task_->flush_each_record(!failed_flush_.empty());
+  if (!inputs_.empty()) placement_.examine(*state_, id_.partition, inputs_[0].partitions);
   if (failed_) task_->wait_before(*failed_);
   shared_->lag = -1;
   shared_->role = TaskRole::active;
@@ -319,11 +329,16 @@ void OpenTask::expect_inputs(int64_t now_ms) {
   const auto has_records = [this](const TaskFeed& input) {
     return queued_bytes(input) > 0 || input.next < input.end;
   };
-  // A topic that brings misplaced keys from the other tasks is usually empty, so nobody waits for its future.
+  // A topic that brings misplaced keys from the other tasks counts as a part of the input that they were in.
   const auto is_outside = [this](const TaskFeed& input) {
     return !std::ranges::contains(sub_topology_.outputs, sub_topology_.inputs[input.index]);
   };
-  const auto is_missed = [&](const TaskFeed& input) { return is_outside(input) && !has_records(input); };
+  const auto is_awaited = [&](const TaskFeed& input) {
+    return is_outside(input) && std::ranges::none_of(inputs_, [&](const TaskFeed& other) {
+             return other.index == input.moved_input && has_records(other);
+           });
+  };
+  const auto is_missed = [&](const TaskFeed& input) { return is_awaited(input) && !has_records(input); };
   // The idle time runs only while some inputs have records and others have none.
   if (std::ranges::none_of(inputs_, has_records) || std::ranges::none_of(inputs_, is_missed)) {
     idle_until_ms_ = INT64_MAX;
@@ -335,8 +350,8 @@ void OpenTask::expect_inputs(int64_t now_ms) {
   }
   for (const TaskFeed& input : inputs_) {
     const bool coming = (input.fetched && !input.exhausted) || input.next < input.awaited;
-    task_->expect_more(input.index,
-                       input.next < input.stop && (coming || (!idle_over_ && is_outside(input))));
+    task_->expect_more(input.index, input.next < input.stop && coming);
+    task_->idle_for(input.index, input.next < input.stop && !idle_over_ && is_awaited(input));
   }
 }
 
@@ -349,17 +364,29 @@ Result<bool> OpenTask::process(int64_t now_ms) {
     instance_.failed_records[id_] = task_->failed_record();
   }
   TRY(count);
-  const auto has_passed = [this](const TaskFeed& input) {
-    return input.index == failed_->input && position(input) > failed_->offset;
-  };
-  if (failed_ && std::ranges::any_of(inputs_, has_passed)) {
-    failed_.reset();
-    const std::lock_guard known(instance_.mutex);
-    instance_.failed_records.erase(id_);
-  }
+  if (is_failing()) forget_passed_failures();
   TRY_ASSIGN(const bool advanced, apply_time());
   processed_ = processed_ || *count > 0 || advanced;
   return *count > 0 || advanced;
+}
+
+void OpenTask::forget_passed_failures() {
+  const auto has_passed_record = [this](const TaskFeed& input) {
+    return input.index == failed_->input && position(input) > failed_->offset;
+  };
+  const auto has_passed_flush = [this](const TaskFeed& input) {
+    return !failed_flush_.contains(input.where) || position(input) >= failed_flush_.at(input.where);
+  };
+  const std::lock_guard known(instance_.mutex);
+  if (failed_ && std::ranges::any_of(inputs_, has_passed_record)) {
+    failed_.reset();
+    instance_.failed_records.erase(id_);
+  }
+  if (std::ranges::all_of(inputs_, has_passed_flush)) {
+    failed_flush_.clear();
+    instance_.failed_flushes.erase(id_);
+    task_->flush_each_record(false);
+  }
 }
 
 bool OpenTask::await_tables_again() {
@@ -402,7 +429,12 @@ bool OpenTask::full() const {
 Status OpenTask::flush() {
   if (!processed_) return {};
   const std::lock_guard lock(*shared_);
-  return task_->flush();
+  const Status flushed = task_->flush();
+  if (flushed.code() == ErrorCode::invalid_record) {
+    const std::lock_guard known(instance_.mutex);
+    for (const TaskFeed& input : inputs_) instance_.failed_flushes[id_][input.where] = position(input);
+  }
+  return flushed;
 }
 
 // The offset to commit. With an empty queue it is the consumer's position, which also passes transaction

@@ -39,6 +39,8 @@ struct TaskFeed {
   bool unverified = false;  ///< the first record of the changelog must match the saved state's ChangelogMark
   int64_t last_timestamp_ms = 0;  ///< of the last record that was sent to the changelog
   int32_t partitions = 0;         ///< of the topic of an input
+  /// The index of the input that brings the records of this topic which other tasks have moved here.
+  std::optional<size_t> moved_input{};
 };
 
 /// Whether the only input of `sub` is one of ApplicationOptions::whole_topics.
@@ -88,8 +90,8 @@ class OpenTask {
   /// The task waits before the record at which it has failed the last time. What came before can now be committed.
   bool reached_failure() const { return active() && task_->is_waiting(); }
   void retry_failure() { task_->wait_before({failed_->input, -1}); }
-  /// It has not passed such a record yet.
-  bool is_failing() const { return failed_.has_value(); }
+  /// It has not passed such a record yet, or those of a flush that has failed.
+  bool is_failing() const { return failed_ || !failed_flush_.empty(); }
 
   /// The task has seen later records than its windows may know of, and has no delay_time() that is not yet applied.
   bool needs_time() const {
@@ -123,6 +125,7 @@ class OpenTask {
   Result<bool> apply_time();
   int64_t position(const TaskFeed& input) const;
   void expect_inputs(int64_t now_ms);
+  void forget_passed_failures();
   void publish_topics(int64_t wall_ms);
   Status discard_state(const TaskFeed& changelog, std::string_view why);
 
@@ -136,8 +139,9 @@ class OpenTask {
   std::vector<TaskFeed> inputs_;
   std::vector<TaskFeed> changelogs_;
   CommittedState committed_state_;
-  KeyPlacement placement_{*instance_.topology, sub_topology_};
+  KeyPlacement placement_{instance_, id_.sub_topology};
   std::optional<Task::InputRecord> failed_;
+  Offsets failed_flush_;  // see Instance::failed_flushes
   bool holds_time_ = false;
   std::optional<NextTime> next_time_;
   TaskCounters published_;

@@ -30,7 +30,8 @@ std::optional<StoreEntry> next_from_backend(BackendCursor* cursor) {
 void CachedMap::reset(bool stored) {
   cache_ = {};
   loaded_bytes_ = 0;
-  unstored_.clear();
+  ordered_.clear();
+  ordered_stored_ = 0;
   unlogged_ = std::vector<EntryId>();
   idle_cursors_.clear();
   first_key_.emplace();
@@ -136,7 +137,11 @@ void CachedMap::put(ByteView key, std::optional<ByteView> value, int64_t timesta
   }
   if (!entry.unstored) {
     entry.unstored = true;
-    unstored_.add(found.id);
+    if (append_only_ && !found.added) {
+      --ordered_stored_;  // a changelog can repeat a key
+    } else {
+      ordered_.add(found.id);
+    }
   }
   if (value && !entry.exists) note_new_key(key);
   entry.exists = value.has_value();
@@ -155,22 +160,34 @@ StoreEntry CachedMap::view(const CacheEntry& entry) const {
           .deleted = !entry.exists};
 }
 
-bool CachedMap::scan(ByteView from, std::optional<ByteView> to, ScanOrder order, StoreVisitor visit) {
+// `visit` may scan this map again, so each running scan needs its own cursor.
+std::unique_ptr<BackendCursor> CachedMap::take_cursor(ByteView from, std::optional<ByteView> to,
+                                                      ScanOrder order) {
+  const ByteView begin = with_number(buffers_[0], number_, from);
+  const ByteView end = to ? with_number(buffers_[1], number_, *to)
+                          : with_number(buffers_[1], static_cast<uint16_t>(number_ + 1), {});
+  auto chosen = std::ranges::find_if(idle_cursors_, [&](const auto& idle) {
+    return order == ScanOrder::ascending && idle->resume(begin, end);
+  });
+  if (chosen == idle_cursors_.end()) {
+    if (idle_cursors_.size() < kCursorsKept) idle_cursors_.insert(idle_cursors_.begin(), backend_.cursor());
+    chosen = idle_cursors_.begin();
+    (*chosen)->start(begin, end, order);
+  }
+  std::unique_ptr<BackendCursor> cursor = std::move(*chosen);
+  idle_cursors_.erase(chosen);
+  return cursor;
+}
+
+bool CachedMap::scan(ByteView from, std::optional<ByteView> to, ScanOrder order, StoreVisitor visit,
+                     Reach reach) {
   if (!first_key_ || !backend_.status().ok()) return true;
   bool before_first = order == ScanOrder::ascending && as_text(from) <= *first_key_;
   if (before_first) from = as_bytes(*first_key_);  // an ascending merge reads `from` only before it visits
   if (to && as_text(*to) <= as_text(from)) return true;
 
-  std::unique_ptr<BackendCursor> cursor;
-  // `visit` may scan this map again, so each running scan needs its own cursor.
-  if (stored_) {
-    if (idle_cursors_.empty()) idle_cursors_.push_back(backend_.cursor());
-    cursor = std::move(idle_cursors_.back());
-    idle_cursors_.pop_back();
-    const ByteView end = to ? with_number(buffers_[1], number_, *to)
-                            : with_number(buffers_[1], static_cast<uint16_t>(number_ + 1), {});
-    cursor->start(with_number(buffers_[0], number_, from), end, order);
-  }
+  std::unique_ptr<BackendCursor> cursor =
+      stored_ && reach == Reach::backend ? take_cursor(from, to, order) : nullptr;
   const bool finished = merge(cursor.get(), from, to, order, [&](const StoreEntry& entry) {
     if (std::exchange(before_first, false)) first_key_ = as_text(entry.key);
     return visit(entry);
@@ -189,29 +206,29 @@ bool CachedMap::merge(BackendCursor* cursor, ByteView from, std::optional<ByteVi
   const auto in_range = [&](std::string_view key) {
     return ascending ? !to || key < as_text(*to) : key >= as_text(from);
   };
-  SortedEntries::Place place = unstored_.seek(ascending ? from : to);
+  SortedEntries::Place place = ordered_.seek(ascending ? from : to);
   std::optional<StoreEntry> stored = next_from_backend(cursor);
   while (true) {
-    const EntryId id = unstored_.peek(place, order);
+    const EntryId id = ordered_.peek(place, order);
     const bool cached = id != 0 && in_range(cache_.key(id));
     if (!cached && !stored) return true;
     const bool in_both = cached && stored && cache_.key(id) == as_text(stored->key);
     const bool only_cached =
         cached && !in_both && (!stored || (cache_.key(id) < as_text(stored->key)) == ascending);
-    if (only_cached && !cache_[id].exists) {
+    if (only_cached && !cache_[id].exists && !append_only_) {
       // The deletion hides nothing in the backend, so later scans and the checkpoint do not need it.
       cache_[id].unstored = false;
-      unstored_.remove(place, order);
+      ordered_.remove(place, order);
       continue;
     }
     const StoreEntry entry = in_both || only_cached ? view(cache_[id]) : *stored;
     if (in_both || only_cached) SortedEntries::skip(place, order);
-    const uint64_t version = unstored_.version();
+    const uint64_t version = ordered_.version();
     if (!entry.deleted && !visit(entry)) return false;
     // `visit` has added or removed entries, which invalidates `place`.
-    if (version != unstored_.version()) {
-      place = unstored_.seek(entry.key);
-      const EntryId next = unstored_.peek(place, order);
+    if (version != ordered_.version()) {
+      place = ordered_.seek(entry.key);
+      const EntryId next = ordered_.peek(place, order);
       if (next != 0 && cache_.key(next) == as_text(entry.key)) SortedEntries::skip(place, order);
     }
     if (!only_cached) stored = next_from_backend(cursor);
@@ -235,10 +252,11 @@ void CachedMap::store(ByteView first_kept) {
     backend_.erase(with_number(buffers_[0], number_, {}), with_number(buffers_[1], number_, first_kept));
   erased_before_ = to_bytes(first_kept);
 
-  SortedEntries::Place place = unstored_.seek(ByteView());
-  while (const EntryId id = unstored_.peek(place, ScanOrder::ascending)) {
+  SortedEntries::Place place = ordered_.seek(ByteView());
+  while (const EntryId id = ordered_.peek(place, ScanOrder::ascending)) {
     SortedEntries::skip(place, ScanOrder::ascending);
     CacheEntry& entry = cache_[id];
+    if (!entry.unstored) continue;
     entry.unstored = false;
     if (as_text(entry.key()) < as_text(first_kept)) continue;
     const ByteView key = with_number(buffers_[0], number_, entry.key());
@@ -248,7 +266,8 @@ void CachedMap::store(ByteView first_kept) {
       backend_.put(key, std::nullopt);
   }
   stored_ = stored_ || has_unstored();
-  unstored_.clear();
+  if (!append_only_) ordered_.clear();
+  ordered_stored_ = ordered_.size();
 }
 
 }  // namespace millrace::streams

@@ -12,7 +12,9 @@ namespace millrace::streams {
 
 class CachedMap {
  public:
-  CachedMap(StateBackend& backend, uint16_t number) : backend_(backend), number_(number) {}
+  /// `append_only`: no key is written twice. Entries then stay in order when they are stored, for Reach::cache.
+  CachedMap(StateBackend& backend, uint16_t number, bool append_only = false)
+      : backend_(backend), number_(number), append_only_(append_only) {}
   CachedMap(const CachedMap&) = delete;
 
   /// Drops the cache, including unstored writes. `stored`: whether the backend may have keys of this map.
@@ -44,8 +46,11 @@ class CachedMap {
   void read_ahead();
   /// With `unlogged`, the next flush() reports the entry.
   void put(ByteView key, std::optional<ByteView> value, int64_t timestamp, bool unlogged);
+  /// `cache`: the map is append-only, and all keys of the range were put since the last reset().
+  enum class Reach : uint8_t { backend, cache };
   /// Visits from <= key < to. The bounds must stay valid. Returns false if `visit` has ended the scan.
-  bool scan(ByteView from, std::optional<ByteView> to, ScanOrder order, StoreVisitor visit);
+  bool scan(ByteView from, std::optional<ByteView> to, ScanOrder order, StoreVisitor visit,
+            Reach reach = Reach::backend);
 
   /// Visits the unlogged entries in the order of their first write, except those that were added and deleted.
   void flush(StoreVisitor visit);
@@ -53,10 +58,10 @@ class CachedMap {
 
   /// Adds the unstored entries to the backend's batch, and the deletion of all keys before `first_kept`.
   void store(ByteView first_kept);
-  bool has_unstored() const { return unstored_.size() > 0; }
+  bool has_unstored() const { return ordered_.size() > ordered_stored_; }
 
   size_t cached_bytes() const {
-    return cache_.bytes() + (unstored_.size() + unlogged_.size()) * sizeof(EntryId);
+    return cache_.bytes() + (ordered_.size() + unlogged_.size()) * sizeof(EntryId);
   }
   /// The part of cached_bytes() that was read from the backend.
   size_t loaded_bytes() const { return loaded_bytes_; }
@@ -64,6 +69,8 @@ class CachedMap {
  private:
   /// So few stay in the processor's cache.
   static constexpr size_t kHotEntriesMax = 500;
+  /// Each can stay at the head of a queue. A full join has two queues.
+  static constexpr size_t kCursorsKept = 2;
   /// The backend finds many keys at once faster than each alone, but a hint is wrong if a filter drops the record. So
   /// a key that is read ahead costs credit, and its use earns more. Reading ahead ends until the next reset() unless
   /// three of four keys are used.
@@ -78,13 +85,17 @@ class CachedMap {
   void fill(CacheEntry& entry, ByteView backend_value);
   [[gnu::noinline]] void note_new_key(ByteView key);
   StoreEntry view(const CacheEntry& entry) const;
+  std::unique_ptr<BackendCursor> take_cursor(ByteView from, std::optional<ByteView> to, ScanOrder order);
   bool merge(BackendCursor* cursor, ByteView from, std::optional<ByteView> to, ScanOrder order,
              StoreVisitor visit);
 
   StateBackend& backend_;
   uint16_t number_;
+  const bool append_only_;
   EntryCache cache_;
-  SortedEntries unstored_{cache_};
+
+  SortedEntries ordered_{cache_};  // the unstored entries; if append-only, also the stored ones
+  size_t ordered_stored_ = 0;
   std::vector<EntryId> unlogged_;
   size_t loaded_bytes_ = 0;
   bool stored_ = false;   // the backend may have keys

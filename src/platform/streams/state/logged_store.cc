@@ -4,7 +4,7 @@ namespace millrace::streams {
 
 LoggedStore::LoggedStore(const StoreSetting& setting)
     : setting_(setting),
-      entries_(setting.backend, static_cast<uint16_t>(2 * setting.index)),
+      entries_(setting.backend, static_cast<uint16_t>(2 * setting.index), setting.spec.retain_duplicates),
       by_time_(setting.backend, static_cast<uint16_t>(2 * setting.index + 1)) {}
 
 bool LoggedStore::flush() {

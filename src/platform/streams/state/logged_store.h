@@ -42,13 +42,15 @@ class LoggedStore {
   /// Adds the changes since the last call to the backend's batch.
   void store();
   /// See CachedMap::reset().
-  void reset(bool stored);
+  virtual void reset(bool stored);
 
   StoreProgress& progress() { return progress_; }
   void limit_expiry(int64_t time_ms) { expiry_limit_ms_ = time_ms; }
   bool has_unstored() const { return entries_.has_unstored() || by_time_.has_unstored(); }
   CachedMap& entries() { return entries_; }
   size_t cached_bytes() const { return entries_.cached_bytes() + by_time_.cached_bytes(); }
+  /// The part of cached_bytes() that would probably be read from the backend again.
+  virtual size_t reused_bytes() const { return entries_.loaded_bytes(); }
 
  protected:
   /// Calls log() and notify() for an entry of `entries_`.

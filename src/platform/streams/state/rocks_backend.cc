@@ -160,7 +160,7 @@ class RocksCursor final : public BackendCursor {
   RocksCursor(rocksdb_t* database, Status& status) : database_(database), status_(status) {}
 
   void start(ByteView from, ByteView to, ScanOrder order) override {
-    from_ = as_text(from);
+    gap_start_ = from_ = as_text(from);
     to_ = as_text(to);
     // The iterator points to the bounds in the options and reads them again at each seek.
     rocks().readoptions_set_iterate_lower_bound(options_.get(), from_.data(), from_.size());
@@ -170,20 +170,30 @@ class RocksCursor final : public BackendCursor {
     move_ = ascending_ ? rocks().iter_seek_to_first : rocks().iter_seek_to_last;
   }
 
+  bool resume(ByteView from, ByteView to) override {
+    if (!ascending_ || !iterator_ || as_text(to) != to_ || as_text(from) < gap_start_) return false;
+    if (rocks().iter_valid(iterator_.get()) && as_text(key()) < as_text(from)) return false;
+    move_ = nullptr;
+    return true;
+  }
+
   std::optional<Pair> next() override {
-    move_(iterator_.get());
+    if (move_ == rocks().iter_next) gap_start_.assign(as_text(key())).push_back('\0');
+    if (move_ != nullptr) move_(iterator_.get());
     move_ = ascending_ ? rocks().iter_next : rocks().iter_prev;
-    if (rocks().iter_valid(iterator_.get()))
-      return Pair{rocks_bytes(rocks().iter_key, iterator_), rocks_bytes(rocks().iter_value, iterator_)};
+    if (rocks().iter_valid(iterator_.get())) return Pair{key(), rocks_bytes(rocks().iter_value, iterator_)};
     rocks().iter_get_error(iterator_.get(), RocksError(status_));
     return std::nullopt;
   }
 
  private:
+  ByteView key() const { return rocks_bytes(rocks().iter_key, iterator_); }
+
   rocksdb_t* database_;
   Status& status_;
   std::string from_;
   std::string to_;
+  std::string gap_start_;  // in an ascending scan, no key exists from here up to that of the iterator
   RocksHandle<rocksdb_readoptions_t> options_{rocks().readoptions_create(), rocks().readoptions_destroy};
   RocksHandle<rocksdb_iterator_t> iterator_{nullptr, rocks().iter_destroy};
   bool ascending_ = true;

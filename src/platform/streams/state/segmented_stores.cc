@@ -20,6 +20,8 @@ namespace {
 
 constexpr int64_t kSegmentMsMin = 60'000;
 constexpr int64_t kSegmentsTriedMax = 4;
+/// After a cache is emptied, scans need the backend for one StoreSpec::reach_ms. So it should last for several.
+constexpr int64_t kReachesCached = 4;
 constexpr size_t kSegmentHeadBytes = sizeof(int64_t) + sizeof(uint32_t);
 
 /// Builds a key, on the stack unless it is long.
@@ -58,6 +60,19 @@ class SegmentedStore : public LoggedStore {
     if (id.time >= earliest_time()) entries_.put(key.view(), value, timestamp, false);
   }
 
+  void reset(bool stored) override {
+    LoggedStore::reset(stored);
+    uncached_time_ = stored ? progress_.latest_time : -1;
+    first_cached_time_ = INT64_MAX;
+  }
+
+  size_t reused_bytes() const override {
+    const bool is_within_reach =
+        (progress_.latest_time - std::min(first_cached_time_, progress_.latest_time)) / kReachesCached <
+        setting_.spec.reach_ms;
+    return setting_.spec.retain_duplicates && is_within_reach ? cached_bytes() : LoggedStore::reused_bytes();
+  }
+
   bool flush() override {
     const bool flushed = LoggedStore::flush();
     for (const StoreEntry& entry : std::exchange(deleted_sessions_, {})) {
@@ -74,12 +89,14 @@ class SegmentedStore : public LoggedStore {
   };
 
   std::optional<StoredValue> get_entry(const Id& id) {
-    if (id.time < earliest_time() || id.time > progress_.latest_time) return std::nullopt;
+    if (setting_.spec.retain_duplicates || id.time < earliest_time() || id.time > progress_.latest_time)
+      return std::nullopt;
     SegmentKey key;
     return entries_.get(encode(key, id));
   }
 
   [[gnu::flatten]] void prefetch_windows(std::span<const StateStore::Probe> probes) {
+    if (setting_.spec.retain_duplicates) return;
     SegmentKey key;
     entries_.prefetch(probes, [&](const StateStore::Probe& probe) {
       key.clear();
@@ -109,7 +126,8 @@ class SegmentedStore : public LoggedStore {
       SegmentKey begin, end;
       add_head(begin, segment, key).number(from);
       add_head(end, segment, key).number(static_cast<uint64_t>(to) + 1);
-      if (!entries_.scan(begin.view(), end.view(), order, visit_decoded)) return;
+      if (!entries_.scan(begin.view(), end.view(), order, visit_decoded, reach_from(std::max(from, segment))))
+        return;
     }
   }
 
@@ -143,12 +161,19 @@ class SegmentedStore : public LoggedStore {
  private:
   int64_t next_filled_segment(int64_t from) {
     int64_t found = INT64_MAX;
-    entries_.scan(SegmentKey().number(from).view(), std::nullopt, ScanOrder::ascending,
-                  [&](const StoreEntry& entry) {
-                    found = load_be<int64_t>(entry.key.data());
-                    return false;
-                  });
+    entries_.scan(
+        SegmentKey().number(from).view(), std::nullopt, ScanOrder::ascending,
+        [&](const StoreEntry& entry) {
+          found = load_be<int64_t>(entry.key.data());
+          return false;
+        },
+        reach_from(from));
     return found;
+  }
+
+  CachedMap::Reach reach_from(int64_t time) const {
+    return setting_.spec.retain_duplicates && time > uncached_time_ ? CachedMap::Reach::cache
+                                                                    : CachedMap::Reach::backend;
   }
 
   int64_t earliest_time() const {
@@ -202,6 +227,7 @@ class SegmentedStore : public LoggedStore {
   /// Encodes the key, advances the time, and updates `by_time_`.
   void prepare_write(SegmentKey& key, const Id& id, bool exists) {
     encode(key, id);
+    first_cached_time_ = std::min(first_cached_time_, std::max<int64_t>(id.time, 0));
     if (exists || setting_.spec.retain_duplicates)
       progress_.latest_time = std::max(progress_.latest_time, id.time);
     if (setting_.spec.time_ordered && id.time >= earliest_time()) order_by_time(key, id, exists);
@@ -227,6 +253,8 @@ class SegmentedStore : public LoggedStore {
   const bool sessions_ = setting_.spec.kind == StoreKind::session;
   const int64_t segment_ms_ = std::max(setting_.spec.retention_ms / 2, kSegmentMsMin);
   mutable int64_t last_segment_ = 0;  // saves a division
+  int64_t uncached_time_ = -1;        // all later entries were written since the cache was last emptied
+  int64_t first_cached_time_ = INT64_MAX;
   /// A flush logs them last. Without transactions, a crash can cut it short, and a deleted session would be lost
   /// if the one into which it was merged were not logged yet.
   std::vector<StoreEntry> deleted_sessions_;

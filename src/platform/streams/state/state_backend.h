@@ -19,6 +19,8 @@ class BackendCursor {
   virtual ~BackendCursor() = default;
   /// Starts a scan of from <= key < to. The cursor copies the bounds.
   virtual void start(ByteView from, ByteView to, ScanOrder order) = 0;
+  /// Like start() in ascending order, but only if the last scan has stopped at the first such key. So it needs no search.
+  virtual bool resume(ByteView /*from*/, ByteView /*to*/) { return false; }
   /// The next pair, valid until the next call. No value: the end of the scan, or an error.
   virtual std::optional<Pair> next() = 0;
 };

@@ -30,6 +30,8 @@ struct StoreSpec {
   bool retain_duplicates = false;
   /// Windows and sessions: scan_all() is ordered and reads only its range. Costs a second entry for each put.
   bool time_ordered = false;
+  /// With `retain_duplicates`: how far scans usually reach back from the latest entry.
+  int64_t reach_ms = 0;
 };
 
 /// `value` is valid until the next call of the store.

@@ -16,8 +16,8 @@ namespace {
 constexpr uint8_t kCheckpointKey[] = {0xff, 0xff};
 constexpr size_t kTaskStoresMax = 10'000;
 constexpr size_t kTaskCacheBytesMax = size_t{4} << 30;
-// A cache grows if at least this share of it was read from the backend. Keys that never return gain nothing from more.
-constexpr size_t kLoadedShare = 4;
+// A cache grows if at least this share of it is needed again. Keys that never return gain nothing from more.
+constexpr size_t kReusedShare = 4;
 
 class CachedTaskState final : public TaskState {
  public:
@@ -149,9 +149,9 @@ class CachedTaskState final : public TaskState {
   size_t cache_bytes() const { return std::min(options_.cache_bytes + borrowed_bytes_, kTaskCacheBytesMax); }
 
   bool grow_cache() {
-    size_t loaded = 0;
-    for (const auto& store : stores_) loaded += store->entries().loaded_bytes();
-    if (options_.shared_cache == nullptr || loaded < cached_bytes() / kLoadedShare) return false;
+    size_t reused = 0;
+    for (const auto& store : stores_) reused += store->reused_bytes();
+    if (options_.shared_cache == nullptr || reused < cached_bytes() / kReusedShare) return false;
     const size_t wanted = borrowed_bytes_ + cached_bytes() / 2;
     borrowed_ = options_.shared_cache->take(wanted);
     if (options_.shared_cache->exhausted()) return false;
