@@ -164,6 +164,17 @@ def test_rights_of_every_statement(request, in_folder):
             path = "/query" if text.startswith("SELECT") else "/ksql"
             suggests = ["INPUT" in str(client.post(path, {"ksql": text})) for client in (admin, nobody)]
             assert suggests == [True, False], f"{text} suggests only a name that the caller may see"
+        admin.run("CREATE STREAM hidden WITH (KAFKA_TOPIC='unseen') AS SELECT * FROM input;")
+        admin.run("CREATE STREAM twin (n INT) WITH (KAFKA_TOPIC='unseen', VALUE_FORMAT='JSON');")
+        for text in (
+            "DROP STREAM input;",
+            "DROP STREAM twin;",
+            "DROP STREAM twin DELETE TOPIC;",
+            "PAUSE ALL;",
+            "SELECT * FROM twin;",
+        ):
+            status, refusal = users["and Delete"].post("/query" if text.startswith("SELECT") else "/ksql", {"ksql": text})
+            assert status >= 400 and not re.search("HIDDEN|unseen", str(refusal)), f"{text} names nothing that is hidden"
         reader = users["Read"]
         with (
             reader.query("SELECT * FROM input EMIT CHANGES;") as (_, pushed),

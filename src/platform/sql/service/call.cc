@@ -69,7 +69,7 @@ Status ClientCall::check_describe(const ast::Statement& statement, const Catalog
   using Kind = ast::StatementKind;
   const auto check = [&](const ast::Name& name, bool must_exist) -> Status {
     if (const auto found = catalog.sources.find(name.text); found != catalog.sources.end())
-      return caller->check(security::Operation::describe, found->second->topic);
+      return check_source(security::Operation::describe, *found->second);
     if (!must_exist || name.text.empty()) return {};
     // The error suggests a similar name, which must be one that the caller may see.
     TRY_ASSIGN(const Catalog visible, caller->visible(catalog));
@@ -89,8 +89,27 @@ Status ClientCall::check_describe(const ast::Statement& statement, const Catalog
   return {};
 }
 
+Result<Prepared> ClientCall::prepare(const ast::Statement& statement, const Environment& in) const {
+  Result<Prepared> prepared = sql::prepare(statement, in);
+  if (prepared.code() != ErrorCode::invalid_argument || !caller->restricted()) return prepared;
+  TRY_ASSIGN(const Catalog visible, caller->visible(in.catalog));
+  if (visible.sources.size() == in.catalog.sources.size()) return prepared;
+  TRY(sql::prepare(statement, {visible, in.functions, in.settings, in.describe_topic, in.schemas}));
+  return bad_statement("The statement conflicts with a stream, table or query that you may not see.");
+}
+
+Status ClientCall::check_source(security::Operation operation, const Source& source) const {
+  const Status allowed = caller->check(operation, source.topic);
+  if (allowed.code() != ErrorCode::topic_authorization_failed ||
+      caller->check(security::Operation::describe, source.topic).ok())
+    return allowed;
+  return Error(
+      allowed.code(),
+      "Authorization denied: this needs rights to the topic of a stream or table that you may not see.");
+}
+
 Status ClientCall::check_read(const std::vector<SourcePtr>& sources) const {
-  for (const SourcePtr& source : sources) TRY(caller->check(security::Operation::read, source->topic));
+  for (const SourcePtr& source : sources) TRY(check_source(security::Operation::read, *source));
   return {};
 }
 

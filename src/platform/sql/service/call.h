@@ -28,6 +28,10 @@ struct ClientCall {
   Result<Catalog> visible_catalog() const;
   /// Before a statement is analyzed, because its errors can name the columns of its streams and tables.
   Status check_describe(const ast::Statement& statement, const Catalog& catalog) const;
+  /// As sql::prepare(), but its errors name only what the caller may see.
+  Result<Prepared> prepare(const ast::Statement& statement, const Environment& in) const;
+  /// For the topic of a stream or table that exists. The error names the topic only if the caller may see it.
+  Status check_source(security::Operation operation, const Source& source) const;
   Status check_read(const std::vector<SourcePtr>& sources) const;
   /// Also refuses reserved topics.
   Status check_write(const std::string& topic) const;

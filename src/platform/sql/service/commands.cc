@@ -171,13 +171,17 @@ Status check_command(const ClientCall& call, const ServiceState& base, const Pre
     TRY(call.caller->check(security::Operation::read, topic));
   for (const std::string& topic : prepared.topics_written) TRY(call.check_write(topic));
   if (prepared.create_topic) TRY(call.check_write(prepared.create_topic->name));
+  for (const auto& [name, source] : before.sources) {
+    if (source->topic == prepared.delete_topic)
+      TRY(call.check_source(security::Operation::describe, *source));
+  }
   if (prepared.delete_topic) {
     TRY(call.check_write(*prepared.delete_topic));
     TRY(call.caller->check(security::Operation::remove, *prepared.delete_topic));
   }
   const auto check_change = [&](const std::string& name) {
     if (base.source_owners.at(name) == call.user()) return Status();
-    return call.caller->check(security::Operation::write, before.sources.at(name)->topic);
+    return call.check_source(security::Operation::write, *before.sources.at(name));
   };
   for (const auto& [name, source] : before.sources) {
     if (!after.sources.contains(name) || after.sources.at(name) != source) TRY(check_change(name));
@@ -186,7 +190,7 @@ Status check_command(const ClientCall& call, const ServiceState& base, const Pre
     if (after.queries.contains(id) && after.queries.at(id) == query) continue;
     TRY(query->kind == PersistentQuery::Kind::source_table
             ? check_change(query->sink)
-            : call.check_write(before.sources.at(query->sink)->topic));
+            : call.check_source(security::Operation::write, *before.sources.at(query->sink)));
   }
   for (const auto& [name, owner] : base.type_owners) {
     if (!after.types.contains(name) && owner != call.user()) TRY(call.check_administrator());
@@ -204,7 +208,7 @@ Result<Json> run_command(ClientCall& call, const ast::Statement& statement) {
   for (int attempt = 0; attempt < kCommandAttemptsMax && !call.job.stopped(); ++attempt) {
     TRY_ASSIGN(const StatePtr base, call.engine.current_state());
     TRY(call.check_describe(statement, base->catalog));
-    TRY_ASSIGN(const Prepared prepared, prepare(statement, call.environment(base->catalog)));
+    TRY_ASSIGN(const Prepared prepared, call.prepare(statement, call.environment(base->catalog)));
     if (prepared.change.skipped) {
       const bool drops = statement.kind == ast::StatementKind::drop_source ||
                          statement.kind == ast::StatementKind::drop_type;

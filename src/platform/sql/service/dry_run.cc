@@ -84,7 +84,7 @@ Environment DryRun::environment(const Catalog& catalog) {
 
 Status DryRun::apply_command(const ast::Statement& statement) {
   TRY(call_.check_describe(statement, state_.catalog));
-  TRY_ASSIGN(Prepared prepared, prepare(statement, environment(state_.catalog)));
+  TRY_ASSIGN(Prepared prepared, call_.prepare(statement, environment(state_.catalog)));
   if (prepared.change.skipped) return {};
   TRY(check_command(call_, state_, prepared));
   state_.set_catalog(std::move(prepared.change.catalog), call_.user());

@@ -15,7 +15,16 @@ namespace millrace::sql {
 
 streams::ApplicationStatus RunningQuery::status() const {
   const std::shared_lock lock(mutex_);
-  return application_ ? application_->status() : without_application_;
+  if (!application_) return without_application_;
+  streams::ApplicationStatus status = application_->status();
+  status.records.consumed = status.records.produced = 0;
+  for (const streams::Topic& topic : topology_->topics) {
+    const auto counted = status.topics.find(topic.name);
+    if (topic.role != streams::TopicRole::external || counted == status.topics.end()) continue;
+    status.records.consumed += counted->second.records.consumed;
+    status.records.produced += counted->second.records.produced;
+  }
+  return status;
 }
 
 std::vector<streams::TaskHosts> RunningQuery::hosts(size_t sub_topology) const {

@@ -17,6 +17,7 @@ class RunningQuery {
  public:
   const streams::TopologyPtr& topology() const { return topology_; }  ///< null if the query could not start
   // See streams::Application.
+  /// Its numbers of consumed and produced records leave out the internal topics.
   streams::ApplicationStatus status() const;
   std::vector<streams::TaskHosts> hosts(size_t sub_topology) const;
   Status read(streams::TaskId task, int64_t lag_max,
