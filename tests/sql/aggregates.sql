@@ -1,15 +1,15 @@
 -- GROUP BY, HAVING and windows.
 CREATE STREAM sales (shop STRING KEY, item STRING, n INT) WITH (KAFKA_TOPIC='sales', VALUE_FORMAT='DELIMITED');
 
---@test: by the key; a NULL key is an error, and records without a value do not count
+--@test: by the key; NULL is a group, and records without a value do not count
 CREATE TABLE t AS SELECT shop, COUNT(*), COUNT(n) AS known, SUM(n) / COUNT(*) AS mean FROM sales GROUP BY shop;
 ASSERT TABLE t (shop STRING PRIMARY KEY, ksql_col_0 BIGINT, known BIGINT, mean BIGINT);
 INSERT INTO sales VALUES ('a', 'nut', 6);
 INSERT INTO sales VALUES (NULL, 'nut', 1);
---@logged: the value of GROUP BY is NULL
 --@produce: sales | a | null
 INSERT INTO sales VALUES ('a', 'nut', NULL);
 ASSERT VALUES t VALUES ('a', 1, 1, 6);
+ASSERT VALUES t VALUES (NULL, 1, 1, 1);
 ASSERT VALUES t VALUES ('a', 2, 1, 3);
 --@end: t
 
@@ -18,12 +18,12 @@ ASSERT VALUES t VALUES ('a', 2, 1, 3);
 CREATE TABLE t AS SELECT UCASE(s.item) AS name, LEN(UCASE(item)) + SUM(n) AS x FROM sales s GROUP BY UCASE(item);
 INSERT INTO sales VALUES ('a', 'nut', 1);
 INSERT INTO sales VALUES ('b', NULL, 100);
---@logged: the value of GROUP BY is NULL
 --@produce: sales | a | null
 --@restart
 INSERT INTO sales VALUES ('c', 'Nut', 2);
 INSERT INTO sales VALUES ('d', 'NUT', 4);
 --@consume: T | NUT | 4
+--@consume: T | \x00\x00 | null
 --@consume: T | NUT | 6
 --@consume: T | NUT | 10
 --@end: t
@@ -70,11 +70,9 @@ INSERT INTO stock VALUES (1, 'nut', 1);
 INSERT INTO stock VALUES (2, 'nut', 2);
 INSERT INTO stock VALUES (3, 'nut', 4);
 INSERT INTO stock VALUES (4, NULL, 8);
---@logged: the value of GROUP BY is NULL
 INSERT INTO stock VALUES (1, 'pin', 16);
 INSERT INTO stock VALUES (2, 'nut', 0);
 INSERT INTO stock VALUES (4, 'pin', 8);
---@logged: the value of GROUP BY is NULL
 --@produce: stock | 3 | null
 SELECT * FROM t;
 --@rows: ["pin",2,24]

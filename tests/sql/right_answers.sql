@@ -15,7 +15,7 @@ INSERT INTO s VALUES ('a', 1500000000);
 SELECT * FROM t;
 --@rows: ["a",2,3000000000]
 
---@test: NULL is a group, unless it would be the whole key of a record
+--@test: NULL is a group, unless the format of the key has no bytes for it
 CREATE STREAM s (a STRING, b STRING) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
 CREATE TABLE two WITH (KEY_FORMAT='JSON') AS SELECT a, b, COUNT(*) AS c FROM s GROUP BY a, b;
 SELECT a, COUNT(*) FROM s GROUP BY a EMIT CHANGES;
@@ -24,7 +24,60 @@ INSERT INTO s VALUES (NULL, 'x');
 ASSERT VALUES two VALUES (NULL, 'x', 1);
 --@logged:
 CREATE TABLE one AS SELECT a, COUNT(*) AS c FROM s GROUP BY a;
+CREATE TABLE json WITH (KEY_FORMAT='JSON') AS SELECT a, COUNT(*) AS c FROM s GROUP BY a;
+CREATE TABLE number AS SELECT LEN(a) AS n, COUNT(*) AS c FROM s GROUP BY LEN(a);
+--@consume: ONE | \x00\x00 | {"C":1}
+ASSERT VALUES json VALUES (NULL, 1);
+SELECT * FROM number WHERE n IS NULL;
+--@rows: [null,1]
+--@logged:
+CREATE TABLE avro WITH (KEY_FORMAT='AVRO') AS SELECT a, COUNT(*) AS c FROM s GROUP BY a;
 --@logged: the value of GROUP BY is NULL
+
+--@test: the group of NULL is a row for other queries, and matches no key
+--@partitions: 3
+CREATE STREAM s (k STRING KEY, n INT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
+CREATE TABLE t AS SELECT k, SUM(n) AS total FROM s GROUP BY k;
+CREATE TABLE copy WITH (KEY_FORMAT='JSON') AS SELECT * FROM t WHERE total > 0;
+CREATE TABLE whole AS SELECT 1 AS one, SUM(total) AS total FROM copy GROUP BY 1;
+INSERT INTO s VALUES (NULL, 1);
+INSERT INTO s VALUES ('', 2);
+--@restart
+INSERT INTO s VALUES (NULL, 4);
+SELECT * FROM copy;
+--@rows: ["",2], [null,5]
+SELECT total FROM whole;
+--@rows: [7]
+SELECT n, total FROM s LEFT JOIN t ON s.k = t.k WHERE n = 4 EMIT CHANGES;
+INSERT INTO s VALUES (NULL, 4);
+--@rows: [4,null]
+--@logged:
+CREATE TABLE both AS SELECT t.k, t.total, copy.total FROM t JOIN copy ON t.k = copy.k;
+--@logged: a row of a table needs one
+
+--@test: no value joins the group of NULL
+CREATE STREAM s (k STRING KEY, a STRING) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
+CREATE TABLE by_key AS SELECT k, COUNT(*) AS c FROM s GROUP BY k;
+CREATE TABLE by_value AS SELECT a, COUNT(*) AS c FROM s GROUP BY a;
+--@produce: s | \x00\x00 | {"A":"a"}
+--@logged: two zero bytes
+--@produce: s | a | {"A":"\u0000\u0000"}
+--@logged: two zero bytes
+
+--@test: a row that has left a group leaves no rounding error in it
+CREATE TABLE t (id INT PRIMARY KEY, g STRING, x DOUBLE) WITH (KAFKA_TOPIC='t', VALUE_FORMAT='JSON');
+CREATE TABLE r AS SELECT g, SUM(x) AS total, AVG(x) AS mean, STDDEV_SAMP(x) AS spread, CORRELATION(x, -x) AS c FROM t GROUP BY g;
+INSERT INTO t VALUES (1, 'a', 10);
+INSERT INTO t VALUES (2, 'a', 1.1e30);
+INSERT INTO t VALUES (3, 'a', 30);
+INSERT INTO t VALUES (4, 'a', CAST('Infinity' AS DOUBLE));
+SELECT CAST(total AS STRING), CAST(spread AS STRING) FROM r;
+--@rows: ["Infinity","NaN"]
+--@restart
+INSERT INTO t VALUES (2, 'a', 20);
+INSERT INTO t VALUES (4, 'a', NULL);
+SELECT * FROM r;
+--@rows: ["a",60.0,20.0,10.0,-1.0]
 
 --@test: a group of a table ends with its last row, and its sum with its last value
 CREATE TABLE t (id INT PRIMARY KEY, g STRING, n INT) WITH (KAFKA_TOPIC='t', VALUE_FORMAT='JSON');

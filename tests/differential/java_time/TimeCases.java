@@ -82,7 +82,7 @@ public class TimeCases {
     if (pattern.contains(" W ") && !text.contains("-%02d ".formatted(parsed.get(ChronoField.MONTH_OF_YEAR))))
       throw new DateTimeException("the day is in another month");
     ZoneId named = parsed.isSupported(ChronoField.OFFSET_SECONDS) ? ZoneOffset.from(parsed) : parsed.query(TemporalQueries.zoneId());
-    return LocalDateTime.from(parsed).atZone(named != null ? named : zone).toInstant().toEpochMilli();
+    return LocalDateTime.from(parsed).atZone(named != null ? named : zone).withLaterOffsetAtOverlap().toInstant().toEpochMilli();
   }
 
   static String literal(Supplier<Object> compute) {
@@ -102,7 +102,7 @@ public class TimeCases {
     String intact = DateTimeFormatter.ofPattern(pattern, Locale.US).format(time);
     String text = random.nextBoolean() ? intact : damaged(intact);
     long converted = LocalDateTime.ofInstant(time.toInstant(), ZoneOffset.UTC).atZone(ZoneId.of(zone))
-        .withZoneSameInstant(ZoneId.of(other)).toLocalDateTime().toInstant(ZoneOffset.UTC).toEpochMilli();
+        .withLaterOffsetAtOverlap().withZoneSameInstant(ZoneId.of(other)).toLocalDateTime().toInstant(ZoneOffset.UTC).toEpochMilli();
     return "INSERT INTO given VALUES (%d, %s, '%s', '%s', %s, %s);\nASSERT VALUES found VALUES (%s, %s, %d);\n".formatted(
         ms, literal(() -> layout), zone, other, literal(() -> text), literal(() -> pattern),
         literal(() -> DateTimeFormatter.ofPattern(layout, Locale.US).format(time)), literal(() -> parse(text, pattern, ZoneId.of(other))),

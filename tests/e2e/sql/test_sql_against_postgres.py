@@ -1,6 +1,6 @@
 """Generated queries over generated rows give what PostgreSQL gives, or fail where it fails. All settings are the defaults.
 
-lib/platform/sql_expressions.py lists the intended differences. `-- --seed N` chooses other cases.
+docs/reference/sql-functions.md lists the intended differences. `-- --seed N` chooses other cases.
 """
 
 import json
@@ -142,6 +142,11 @@ def relational_queries(condition):
             "TABLE",
             f"SELECT p1, s1, AS_VALUE(p1) AS p, AS_VALUE(s1) AS s, {numbers} FROM events GROUP BY p1, s1 HAVING COUNT(*) > 1",
             f"SELECT p1 AS p, s1 AS s, {exact} FROM events GROUP BY p1, s1 HAVING COUNT(*) > 1",
+        ),
+        "by_text": (
+            "TABLE",
+            "SELECT s2, AS_VALUE(s2) AS s, COUNT(*) AS n FROM events GROUP BY s2",
+            "SELECT s2 AS s, COUNT(*) AS n FROM events GROUP BY s2",
         ),
         "by_minute": (
             "TABLE",

@@ -85,16 +85,31 @@ TEST_CASE("plans: between the partitions of a table, the later timestamp wins") 
   }
 }
 
+TEST_CASE("plans: the latest value of a key in several partitions is that with the later timestamp") {
+  RunningPlan query(
+      {kPlanStream,
+       std::string(kPlanResult) +
+           "SELECT k, EARLIEST_BY_OFFSET(n) AS a, LATEST_BY_OFFSET(n, 2) AS b FROM s GROUP BY k;"},
+      {.partitions = 3});
+  query.write("s", "a", "3", 30, 0);
+  query.write("s", "a", "4", 25, 0);  // within a partition, the offset
+  query.write("s", "a", "1", 10, 1);
+  query.write("s", "a", "2", 20, 2);
+  CHECK(query.rows() == RunningPlan::Rows{{"a", R"({"A":1,"B":[3,4]})"}});
+}
+
 TEST_CASE("plans: collections that grow in memory give the rows of the plain way") {
   const std::string collected = "COLLECT_LIST(n), HISTOGRAM(CAST(n AS STRING)), SUM(1000 / n)";
   const std::string of_stream =
       collected + ", COLLECT_SET(n), COUNT_DISTINCT(n), LATEST_BY_OFFSET(CAST(n AS STRING)) FROM s ";
-  const std::string select =
-      GENERATE_COPY("SELECT k, " + of_stream + "GROUP BY k;",
-                    "SELECT k, " + of_stream +
-                        "WINDOW HOPPING (SIZE 600 MILLISECONDS, ADVANCE BY 300 MILLISECONDS) GROUP BY k;",
-                    "SELECT k, " + of_stream + "WINDOW SESSION (30 MILLISECONDS) GROUP BY k;",
-                    "SELECT n % 2 AS odd, COLLECT_LIST(k + 'in a long list'), SUM(n) FROM t GROUP BY n % 2;");
+  const std::string select = GENERATE_COPY(
+      "SELECT k, " + of_stream + "GROUP BY k;",
+      "SELECT k, " + of_stream +
+          "WINDOW HOPPING (SIZE 600 MILLISECONDS, ADVANCE BY 300 MILLISECONDS) GROUP BY k;",
+      "SELECT k, " + of_stream + "WINDOW SESSION (30 MILLISECONDS) GROUP BY k;",
+      "SELECT k, " + of_stream + "GROUP BY k HAVING COUNT(*) NOT BETWEEN 200 AND 400;",
+      "SELECT k, " + of_stream + "WINDOW SESSION (30 MILLISECONDS) GROUP BY k HAVING COUNT(*) < 180;",
+      "SELECT n % 2 AS odd, COLLECT_LIST(k + 'in a long list'), SUM(n) FROM t GROUP BY n % 2;");
   CAPTURE(select);
   RunningPlan plain({kPlanStream, kPlanTable, kPlanResult + select}, {});
   RunningPlan cached({kPlanStream, kPlanTable, kPlanResult + select}, {.cache = true});

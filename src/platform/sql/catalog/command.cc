@@ -142,6 +142,11 @@ class CommandRun {
           plan.table ? "TABLE" : "STREAM");
     }
     TRY_ASSIGN(plan.sink, put(definition().derive(plan)));
+    // A NULL that the topic cannot hold must not reach the state.
+    if (plan.key.holds_null && !plan.sink->key.holds_null) {
+      plan.key.holds_null = false;
+      if (!plan.grouping || plan.grouping->keys.empty()) plan.inputs[0].key.holds_null = false;
+    }
     const PersistentQueryPtr before = catalog_.creator(name_.text);
     keep_whole_rows(plan);
     if (before) TRY(check_upgrade(continue_query(*before->plan, plan)));

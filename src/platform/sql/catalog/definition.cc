@@ -102,6 +102,7 @@ Result<Source> Definition::derive(const QueryPlan& plan) {
   TRY(read_timestamp());
   TRY(complete_encoding(source_.key));
   TRY(complete_encoding(source_.value));
+  source_.key.holds_null = plan.key.holds_null && !plan.key_as_text && source_.key.can_hold_null();
   return source_;
 }
 

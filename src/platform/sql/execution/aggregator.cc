@@ -19,6 +19,12 @@ Value without_empty_parts(const PlanGrouping& grouping, std::span<Value> state) 
   return Value::record(state);
 }
 
+void set_position(RowContext& row, const streams::Record& in) {
+  row.partition = in.partition;
+  row.offset = in.offset;
+  row.timestamp_ms = in.timestamp_ms;
+}
+
 /// No lambda: GCC and clang share no place for the attribute of a mutable one.
 template <bool kAdds>
 struct AggregateStep {
@@ -27,7 +33,7 @@ struct AggregateStep {
   [[gnu::flatten]] Value operator()(const streams::Record& in, Value state, streams::ProcessorContext& task) {
     std::vector<Aggregate>& aggregates = grouping->aggregates;
     RowContext row(in.value.items(), task.arena());
-    row.offset = in.offset;
+    set_position(row, in);
     const std::span<Value> next = task.arena().values(aggregates.size());
     for (size_t i = 0; i < next.size(); ++i) {
       const Result<Value> updated =
@@ -74,7 +80,7 @@ class GroupAccumulator final : public streams::Accumulator {
   /// Everything is computed first, so that a failure changes nothing.
   void update(const streams::Record& in, streams::ProcessorContext& task, bool adds) {
     RowContext row(in.value.items(), task.arena());
-    row.offset = in.offset;
+    set_position(row, in);
     const std::span<Value> next = task.arena().values(parts_.size());
     for (size_t i = 0; i < next.size(); ++i) {
       Aggregate& aggregate = grouping_->aggregates[i];

@@ -80,10 +80,13 @@ class InputReader {
     if (!has_key_) return;
     const bool is_primitive = key.format == DataFormat::kafka;
     // Any bytes are a STRING, so such a key needs no check.
-    if (!is_primitive || key.columns[0].type.id() != TypeId::string || !key_copies_.empty())
+    if (!is_primitive || key.columns[0].type.id() != TypeId::string || !key_copies_.empty() || key.holds_null)
       key_codec_ = make_codec(key, schemas);
     // Equal keys must have equal bytes, however their producers spell them.
     if (key.registry_format() || !is_primitive) normal_key_codec_ = make_codec(input.key, nullptr);
+    if (!input.key.holds_null) return;
+    (void)make_codec(input.key, nullptr)
+        ->encode(Value::record(std::array<Value, 1>()), null_key_);  // cannot fail
   }
 
   /// The row is valid until the next call: a task has finished a record before it reads the next one.
@@ -93,6 +96,13 @@ class InputReader {
     for (const size_t slot : decoded_slots_) row[slot] = Value();
     out.key = key && has_key_ ? Value::bytes(*key) : Value();
     if (key && key_codec_) TRY(read_key(out, row, arena));
+    if (!null_key_.empty() && !source_->table) {
+      if (out.key.is_null()) {
+        out.key = Value::bytes(null_key_);
+      } else if (as_text(out.key.as_bytes()) == as_text(null_key_)) {
+        return reserved_key();
+      }
+    }
     const bool names_schema = !out.headers.empty() && has_schema_header(out.headers);
     bool has_row = value && !names_schema && !value_columns_.empty() &&
                    value_codec_->decode_columns(*value, arena, value_columns_);
@@ -145,7 +155,7 @@ class InputReader {
     const Result<Value> columns = key_codec_->decode_record(out.key.as_bytes(), out.headers, arena);
     if (!columns) return unreadable(source_->key, columns.error());
     if (columns->is_null() || is_null_row(source_->key, columns->items())) {
-      out.key = Value();
+      out.key = null_key_.empty() || !source_->table ? Value() : Value::bytes(null_key_);
       return {};
     }
     for (const Copy& copy : key_copies_) row[copy.slot] = (*columns)[copy.column];
@@ -189,6 +199,7 @@ class InputReader {
   std::vector<size_t> pseudo_slots_;
   std::vector<size_t> header_slots_;
   Bytes buffer_;
+  Bytes null_key_;  // empty unless the query has a row or a group for the key NULL
 };
 
 }  // namespace

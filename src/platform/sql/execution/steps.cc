@@ -49,7 +49,7 @@ Value value_or_report(const Result<Value>& result, std::string_view step, stream
 
 [[gnu::cold, gnu::noinline]] Value report_null_group(streams::ProcessorContext& task) {
   task.report("Key", {ErrorCode::invalid_record,
-                      "the value of GROUP BY is NULL, which cannot be the key of a table's row; group by "
+                      "the value of GROUP BY is NULL, which the key of this table cannot hold; group by "
                       "COALESCE(...), or leave such rows out with WHERE ... IS NOT NULL"});
   return {};
 }
@@ -60,6 +60,7 @@ class KeyBytes {
   explicit KeyBytes(const Encoding& encoding)
       : codec_(make_codec(encoding, nullptr)),
         primitive_(encoding.format == DataFormat::kafka),
+        null_key_(as_text(encoding.null_key())),
         has_reals_(has_real_column(encoding)) {}
 
   Value write(std::span<const Value> columns, streams::ProcessorContext& task) {
@@ -71,7 +72,8 @@ class KeyBytes {
   Value write_any(std::span<const Value> columns, streams::ProcessorContext& task) {
     if (has_reals_) columns = with_canonical_reals(columns, task.arena());
     // In the format KAFKA a string is its own encoding, so no copy is needed.
-    if (primitive_ && columns[0].kind() == serde::Kind::string) return Value::bytes(columns[0].as_bytes());
+    if (primitive_ && columns[0].kind() == serde::Kind::string && columns[0].as_string() != null_key_)
+      return Value::bytes(columns[0].as_bytes());
     const Result<ByteView> written = codec_->encode_view(Value::record(columns), buffer_);
     return written ? task.arena().bytes(*written) : value_or_report(written.error(), "Key", task);
   }
@@ -86,6 +88,7 @@ class KeyBytes {
  private:
   SharedCodec codec_;
   bool primitive_;
+  std::string_view null_key_;
   bool has_reals_;
   Bytes buffer_;
 };
@@ -281,8 +284,8 @@ streams::Mapper make_key(std::vector<Formula> columns, const Encoding& encoding)
 }
 
 streams::Mapper make_group_key(const QueryPlan& plan) {
-  return [columns = plan.grouping->keys, has_null_group = plan.grouping->has_null_group,
-          key = KeyBytes(plan.key)](const streams::Record& in, streams::ProcessorContext& task) mutable {
+  return [columns = plan.grouping->keys, has_null_group = plan.has_null_group(), key = KeyBytes(plan.key)](
+             const streams::Record& in, streams::ProcessorContext& task) mutable {
     if (in.value.is_null()) return Value();
     const std::span<Value> values = compute_formulas(columns, "Key", in.value, task);
     if (values.empty()) return Value();

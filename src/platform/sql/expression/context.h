@@ -43,8 +43,10 @@ class RowContext {
 
   std::span<const Value> row;
   Arena& arena;
-  /// The offset of the record. It orders EARLIEST_BY_OFFSET and LATEST_BY_OFFSET when sessions merge.
+  // Of the record. They order EARLIEST_BY_OFFSET and LATEST_BY_OFFSET.
+  int32_t partition = 0;
   int64_t offset = 0;
+  int64_t timestamp_ms = 0;
   /// The arguments of the lambdas that are running.
   std::span<Value> variables;
   /// What the JSON functions have parsed for this row. It is in the arena.

@@ -30,6 +30,7 @@ struct Scope {
   size_t collect_list_limit = SIZE_MAX;  ///< ksql.functions.collect_list.limit
   size_t collect_set_limit = SIZE_MAX;   ///< ksql.functions.collect_set.limit
   bool narrow_types = false;             ///< see QueryPlan::narrow_types
+  bool undoes_rows = false;              ///< the aggregate is over a table
   bool ksql5 = false;                    ///< ksql.dialect=5: the indexes of arrays count from 0
 };
 

@@ -40,6 +40,9 @@ std::optional<int64_t> parse_temporal(TypeId type, std::string_view text) {
   }
   const auto unix_ms = serde::parse_iso_time({full.data(), full.size()});
   if (!unix_ms) return std::nullopt;
+  // A date is the one that is written, not that of the same instant in UTC.
+  if (type == TypeId::date && zone_at > 0 && !zone.empty())
+    return parse_temporal(type, text.substr(0, zone_at));
   return convert_temporal(*unix_ms + (ends_day ? kDayMs : 0), TypeId::timestamp, type);
 }
 

@@ -74,6 +74,17 @@ std::optional<serde::Format> Encoding::registry_format() const {
   return std::nullopt;
 }
 
+bool Encoding::can_hold_null() const {
+  if (columns.size() != 1) return false;
+  if (wrapped) return format == DataFormat::internal;
+  return format == DataFormat::json || format == DataFormat::delimited ||
+         (format == DataFormat::kafka && columns[0].type.id() != TypeId::bytes);
+}
+
+ByteView Encoding::null_key() const {
+  return as_bytes(format == DataFormat::json ? std::string_view("null") : std::string_view("\0\0", 2));
+}
+
 bool Encoding::same_bytes(const Encoding& other) const {
   // The registry's formats never count as equal, because their bytes begin with a schema id.
   if (format != other.format || wrapped != other.wrapped || delimiter != other.delimiter ||

@@ -38,11 +38,18 @@ struct Encoding {
   std::optional<int32_t> schema_id{};  ///< to write with; default: a schema made from the columns
   /// For INTERNAL: type() with its fields in the order in which they are written, if that is another.
   std::optional<SqlType> stored_type{};
+  /// For the key of a table with a group for NULL. A compacted topic needs a key in each record, so a NULL in the only
+  /// column is written as null_key(). same_bytes() ignores this.
+  bool holds_null = false;
 
   /// The type of the schemas, if this format uses the registry.
   std::optional<serde::Format> registry_format() const;
   /// A STRUCT of the columns, or the type of the unwrapped column.
   SqlType type() const { return wrapped ? SqlType::structure(columns) : columns[0].type; }
+  /// Whether the format has bytes for a NULL in the only column.
+  bool can_hold_null() const;
+  /// Those bytes for an unwrapped column: JSON's null, or else two zeros, which are no number and no text of PostgreSQL.
+  ByteView null_key() const;
   /// Whether both write equal rows as equal bytes.
   bool same_bytes(const Encoding& other) const;
   /// INVALID_ARGUMENT with advice if the format cannot hold the columns.

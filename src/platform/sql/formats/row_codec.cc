@@ -48,6 +48,33 @@ class UnwrappedCodec final : public RowCodec {
   const std::unique_ptr<RowCodec> column_;
 };
 
+/// See Encoding::holds_null.
+class NullKeyCodec final : public RowCodec {
+ public:
+  NullKeyCodec(std::unique_ptr<RowCodec> others, ByteView null_key)
+      : others_(std::move(others)), null_key_(as_text(null_key)) {}
+
+  Result<Value> decode(ByteView data, Arena& arena) override {
+    if (as_text(data) == null_key_) return Value::record(arena.values(1));
+    return others_->decode(data, arena);
+  }
+
+  Status encode(Value row, Bytes& out) override {
+    if (row[0].is_null()) {
+      out.insert(out.end(), null_key_.begin(), null_key_.end());
+      return {};
+    }
+    const size_t start = out.size();
+    TRY(others_->encode(row, out));
+    if (as_text(out).substr(start) == null_key_) return reserved_key();
+    return {};
+  }
+
+ private:
+  const std::unique_ptr<RowCodec> others_;
+  const std::string_view null_key_;
+};
+
 /// KAFKA and DELIMITED.
 class FlatCodec final : public RowCodec {
  public:
@@ -184,7 +211,10 @@ std::unique_ptr<RowCodec> make_codec(const Encoding& encoding, const SchemasPtr&
   if (encoding.columns.empty())
     return std::make_unique<NoColumnsCodec>(encoding.format == DataFormat::json ? "{}" : "");
   if (encoding.wrapped) return make_format_codec(encoding, schemas, wanted);
-  return std::make_unique<UnwrappedCodec>(make_format_codec(encoding, schemas, {}));
+  std::unique_ptr<RowCodec> codec =
+      std::make_unique<UnwrappedCodec>(make_format_codec(encoding, schemas, {}));
+  if (encoding.holds_null) return std::make_unique<NullKeyCodec>(std::move(codec), encoding.null_key());
+  return codec;
 }
 
 std::unique_ptr<RowCodec> make_json_codec(const Encoding& encoding, const std::vector<bool>& wanted) {
@@ -212,6 +242,10 @@ std::span<const Value> with_canonical_reals(std::span<const Value> columns, Aren
       column = Value::real(std::isnan(column.as_real()) ? std::nan("") : column.as_real() + 0.0);
   }
   return canonical;
+}
+
+Error reserved_key() {
+  return {ErrorCode::invalid_record, "the key consists of two zero bytes, which stand for the group of NULL"};
 }
 
 Error row_too_large() {

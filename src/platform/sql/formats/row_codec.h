@@ -35,7 +35,8 @@ std::unique_ptr<RowCodec> make_codec(const Encoding& encoding, const SchemasPtr&
 /// For JSON from a client, which can correct a mistake: it reads without serde::JsonOptions::lenient.
 std::unique_ptr<RowCodec> make_strict_json_codec(const SqlType& type);
 
-/// Whether `row` is written as Kafka's null: an unwrapped NULL, or a key whose only column is NULL.
+/// Whether `row` is an unwrapped NULL, or a key whose only column is NULL. Unless Encoding::holds_null, it is written as
+/// Kafka's null.
 bool is_null_row(const Encoding& encoding, std::span<const Value> row);
 
 bool has_real_column(const Encoding& encoding);
@@ -45,6 +46,8 @@ std::span<const Value> with_canonical_reals(std::span<const Value> columns, Aren
 /// Many columns can share one large value, so the size of the input does not bound that of a row.
 inline constexpr size_t kEncodedBytesMax = 128 << 20;
 [[gnu::cold, gnu::noinline]] Error row_too_large();
+/// For a value that has the bytes of Encoding::null_key().
+[[gnu::cold, gnu::noinline]] Error reserved_key();
 
 /// The index in `within` of the field that `type` has at `index`. Fields match by name, and by position if they
 /// have none.

@@ -34,14 +34,14 @@ Value merge_row(FunctionCall& call, Value state) {
   return kMerge(call, state, Value::array(call.arguments().first(1)));
 }
 
-/// Merges two arrays that are sorted upward (`direction` 1) or downward (-1); STRUCTs by their first field.
+/// Merges two arrays that are sorted downward; STRUCTs by their first field.
 /// Among equals, the items of `a` come first.
-std::span<Value> merge_sorted(Value a, Value b, int direction, Arena& arena) {
+std::span<Value> merge_sorted(Value a, Value b, Arena& arena) {
   const auto key = [](Value item) { return item.kind() == serde::Kind::record ? item[0] : item; };
   const auto x = items_or_none(a), y = items_or_none(b);
   const auto all = arena.values(x.size() + y.size());
   for (size_t i = 0, j = 0; Value& item : all) {
-    const bool from_b = i == x.size() || (j < y.size() && compare_values(key(x[i]), key(y[j])) == direction);
+    const bool from_b = i == x.size() || (j < y.size() && compare_values(key(x[i]), key(y[j])) < 0);
     item = from_b ? y[j++] : x[i++];
   }
   return all;
@@ -102,7 +102,7 @@ Status bind_top(Binding& binding, const Scope&) {
 }
 
 Value merge_top(FunctionCall& call, Value a, Value b) {
-  return first_items(call, merge_sorted(a, b, -1, call.arena()));
+  return first_items(call, merge_sorted(a, b, call.arena()));
 }
 
 Value add_to_top(FunctionCall& call, Value top) {
@@ -113,7 +113,7 @@ Value add_to_top(FunctionCall& call, Value top) {
 }
 
 Value merge_distinct_top(FunctionCall& call, Value a, Value b) {
-  const auto all = merge_sorted(a, b, -1, call.arena());
+  const auto all = merge_sorted(a, b, call.arena());
   return first_items(call, {all.begin(), std::unique(all.begin(), all.end(), equal_values)});
 }
 
@@ -123,10 +123,24 @@ bool has_count_argument(const Binding& binding) {
   return binding.types.size() > 1 && binding.types[1].id() == TypeId::integer;
 }
 
-// The state keeps each value's offset, by which the states of two sessions are merged in the right order.
-Status bind_by_offset(Binding& binding, const Scope&) {
-  binding.state =
-      SqlType::array(SqlType::structure({{"OFFSET", TypeId::bigint}, {"VALUE", binding.types[0]}}));
+// A key can be in several partitions. So the state keeps where each value was: in one partition the offsets decide,
+// and between partitions the timestamps. The state of a query with narrow types has only the offsets.
+enum PositionedField : uint8_t { kOffsetField, kValueField, kPartitionField, kTimeField, kPositionedFields };
+
+bool comes_before(Value a, Value b) {
+  const auto has_partition = [](Value item) {
+    return items_or_none(item).size() == kPositionedFields && !item[kPartitionField].is_null();
+  };
+  const bool by_time = has_partition(a) && has_partition(b) && a[kPartitionField] != b[kPartitionField];
+  const size_t field = by_time ? kTimeField : kOffsetField;
+  return compare_values(field_or_null(a, field), field_or_null(b, field)) < 0;
+}
+
+Status bind_by_offset(Binding& binding, const Scope& scope) {
+  std::vector<SqlField> fields{{"OFFSET", TypeId::bigint}, {"VALUE", binding.types[0]}};
+  if (!scope.narrow_types)
+    fields.insert(fields.end(), {{"PARTITION", TypeId::integer}, {"TIME", TypeId::bigint}});
+  binding.state = SqlType::array(SqlType::structure(std::move(fields)));
   binding.limit = 1;
   return has_count_argument(binding) ? bind_kept_count(binding, 1) : Status();
 }
@@ -140,18 +154,31 @@ template <bool kLatest>
 Value add_by_offset(FunctionCall& call, Value state) {
   // The last argument is FALSE only if ignore_nulls is given as that.
   if (call[0].is_null() && call.arguments().back() != Value::boolean(false)) return state;
-  const Value item = call.arena().record({Value::integer(call.context().offset), call[0]});
-  return keep_one_end(call, join_items(state, Value::array({&item, 1}), call.arena()), kLatest);
+  const RowContext& row = call.context();
+  const Value whole = call.arena().record(
+      {Value::integer(row.offset), call[0], Value::integer(row.partition), Value::integer(row.timestamp_ms)});
+  const size_t fields = call.binding().state.element().fields().size();
+  const Value item = Value::record(whole.items().first(fields));
+  const std::span<Value> items = join_items(state, Value::array({&item, 1}), call.arena());
+  // The records of one partition arrive in order, even if their topic was created again.
+  const auto overtakes = [&](Value other) {
+    return fields == kPositionedFields && field_or_null(other, kPartitionField) != item[kPartitionField] &&
+           comes_before(item, other);
+  };
+  for (size_t i = items.size() - 1; i > 0 && overtakes(items[i - 1]); --i) std::swap(items[i - 1], items[i]);
+  return keep_one_end(call, items, kLatest);
 }
 
 template <bool kLatest>
 Value merge_by_offset(FunctionCall& call, Value a, Value b) {
-  return keep_one_end(call, merge_sorted(a, b, 1, call.arena()), kLatest);
+  const std::span<Value> all = call.arena().values(a.items().size() + b.items().size());
+  std::ranges::merge(a.items(), b.items(), all.begin(), comes_before);
+  return keep_one_end(call, all, kLatest);
 }
 
 Value values_by_offset(FunctionCall& call, Value state) {
   const auto values = call.arena().copy(items_or_none(state));
-  for (Value& item : values) item = field_or_null(item, 1);
+  for (Value& item : values) item = field_or_null(item, kValueField);
   if (has_count_argument(call.binding())) return Value::array(values);
   return values.empty() ? Value() : values[0];
 }

@@ -11,6 +11,7 @@
 #include "platform/sql/expression/expression.h"
 #include "platform/sql/expression/values.h"
 #include "platform/sql/functions/built_in.h"
+#include "platform/sql/functions/exact_sum.h"
 
 namespace millrace::sql {
 namespace {
@@ -61,9 +62,97 @@ Value sum_row(FunctionCall& call, Value sum) {
   return sum;
 }
 
+// If a table's rows were undone in rounded sums, one large number would leave its error in the group for ever. So the
+// state of its DOUBLE aggregates is an ARRAY of exact sums: the first Binding::limit of these. The first item has
+// the counts instead.
+enum ExactItem : uint8_t { kExactCounts, kExactX, kExactXx, kExactY, kExactYy, kExactXy, kExactItems };
+enum ExactCount : uint8_t { kAllNumbers, kInfinities, kNegativeInfinities, kNans, kCountKinds };
+
+struct ExactMoments {
+  std::array<double, kCountKinds> counts{};
+  std::array<ExactSum, kExactItems> sums{};
+
+  explicit ExactMoments(Value state) {
+    const std::span<const Value> items = items_or_none(state);
+    for (size_t i = kExactX; i < std::min(items.size(), sums.size()); ++i) sums[i] = ExactSum(items[i]);
+    const std::span<const Value> stored = items_or_none(items.empty() ? Value() : items[kExactCounts]);
+    for (size_t i = 0; i < std::min(stored.size(), counts.size()); ++i)
+      counts[i] = stored[i].is_null() ? 0 : stored[i].as_real();
+  }
+
+  void add(double weight, double x, double y, size_t items) {
+    counts[kAllNumbers] += weight;
+    if (!std::isfinite(x) || !std::isfinite(y)) {
+      counts[!std::isinf(x) ? kNans : x > 0 ? kInfinities : kNegativeInfinities] += weight;
+      return;
+    }
+    sums[kExactX].add(weight * x);
+    if (items > kExactXx) sums[kExactXx].add_product(weight * x, x);
+    if (items <= kExactY) return;
+    sums[kExactY].add(weight * y);
+    sums[kExactYy].add_product(weight * y, y);
+    sums[kExactXy].add_product(weight * x, y);
+  }
+
+  /// What the numbers that are not finite add to the sum.
+  double beyond_finite() const {
+    if (counts[kNans] > 0 || (counts[kInfinities] > 0 && counts[kNegativeInfinities] > 0))
+      return std::nan("");
+    return counts[kInfinities] > 0 ? HUGE_VAL : counts[kNegativeInfinities] > 0 ? -HUGE_VAL : 0;
+  }
+  double sum() const { return sums[kExactX].rounded() + beyond_finite(); }
+
+  /// The sum of (a - mean of a) * (b - mean of b).
+  double centred(ExactItem a, ExactItem b, ExactItem products) const {
+    if (beyond_finite() != 0) return std::nan("");
+    ExactSum count, times_count;
+    count.add(counts[kAllNumbers]);
+    times_count.add_product(1, count, sums[products]);
+    times_count.add_product(-1, sums[a], sums[b]);
+    return times_count.rounded() / counts[kAllNumbers];
+  }
+};
+
+template <int kWeight>
+Value exact_row(FunctionCall& call, Value state) {
+  const size_t items = call.binding().limit;
+  ExactMoments moments(state);
+  for (const Value x : call[0].kind() == serde::Kind::array ? call.items(0) : call.arguments().first(1)) {
+    if (!x.is_null()) moments.add(kWeight, x.as_real(), call.size() > 1 ? call.real(1) : 0, items);
+  }
+  if (moments.counts[kAllNumbers] <= 0) return {};
+  const std::span<Value> next = call.arena().values(items), counts = call.arena().values(kCountKinds);
+  for (size_t i = 0; i < counts.size(); ++i) counts[i] = Value::real(moments.counts[i]);
+  next[kExactCounts] = Value::array(counts);
+  for (size_t i = kExactX; i < items; ++i) {
+    // centred() multiplies the sums of products by the count.
+    const double factor = i == kExactX || i == kExactY ? 1 : moments.counts[kAllNumbers];
+    if (!std::isfinite(moments.sums[i].rounded() * factor))
+      return fail_out_of_range(TypeId::real, call.context());
+    next[i] = moments.sums[i].parts(call.arena());
+  }
+  return Value::array(next);
+}
+
+/// False if the aggregate keeps its usual state.
+bool bind_exact(Binding& binding, const Scope& scope, size_t items) {
+  if (!scope.undoes_rows || scope.narrow_types) return false;
+  binding.state = SqlType::array(SqlType::array(TypeId::real));
+  binding.limit = items;
+  AggregateSteps& steps = binding.implementation.steps;
+  steps = {.add = exact_row<1>, .undo = exact_row<-1>, .result = steps.result};
+  return true;
+}
+
+Value exact_sum_of(FunctionCall&, Value state) {
+  return state.is_null() ? state : Value::real(ExactMoments(state).sum());
+}
+
 Status bind_sum(Binding& binding, const Scope& scope) {
   SqlType& type = binding.result;
   if (type.id() == TypeId::integer && !scope.narrow_types) type = TypeId::bigint;
+  if (type.id() == TypeId::real && bind_exact(binding, scope, kExactX + 1))
+    binding.implementation.steps.result = exact_sum_of;
   if (type.id() != TypeId::decimal) return {};
   binding.state =
       SqlType::decimal(std::min(type.precision() + kSumExtraDigits, serde::kDecimalDigitsMax), type.scale());
@@ -93,7 +182,8 @@ struct Moments {
 using MomentArray = std::array<double, 6>;
 
 template <size_t kMembers>
-Status bind_moments(Binding& binding, const Scope&) {
+Status bind_moments(Binding& binding, const Scope& scope) {
+  if (bind_exact(binding, scope, kMembers)) return {};
   binding.state = SqlType::array(TypeId::real);
   binding.limit = kMembers;
   return {};
@@ -105,6 +195,18 @@ Moments read_moments(Value state) {
     if (!state[i].is_null()) numbers[i] = state[i].as_real();
   }
   return std::bit_cast<Moments>(numbers);
+}
+
+/// For the result, from either kind of state.
+Moments moments_of(const FunctionCall& call, Value state) {
+  if (state.is_null() || !call.binding().state.element().is_nested()) return read_moments(state);
+  const ExactMoments exact(state);
+  Moments moments{.count = exact.counts[kAllNumbers], .sum_x = exact.sum()};
+  if (call.binding().limit > kExactXx) moments.xx = std::max(exact.centred(kExactX, kExactX, kExactXx), 0.0);
+  if (call.binding().limit <= kExactY) return moments;
+  moments.yy = std::max(exact.centred(kExactY, kExactY, kExactYy), 0.0);
+  moments.xy = exact.centred(kExactX, kExactY, kExactXy);
+  return moments;
 }
 
 /// The pairwise update of Chan, Golub and LeVeque, which stays accurate if the mean is far from zero.
@@ -142,13 +244,13 @@ Value merge_moments(FunctionCall& call, Value a, Value b) {
   return combine_moments(call, read_moments(a), read_moments(b));
 }
 
-Value mean_of(FunctionCall&, Value state) {
-  const Moments moments = read_moments(state);
+Value mean_of(FunctionCall& call, Value state) {
+  const Moments moments = moments_of(call, state);
   return moments.count > 0 ? Value::real(moments.sum_x / moments.count) : Value();
 }
 
-Value variance_of(FunctionCall&, Value state) {
-  const Moments moments = read_moments(state);
+Value variance_of(FunctionCall& call, Value state) {
+  const Moments moments = moments_of(call, state);
   return moments.count > 1 ? Value::real(moments.xx / (moments.count - 1)) : Value();
 }
 
@@ -157,8 +259,8 @@ Value deviation_of(FunctionCall& call, Value state) {
   return variance.is_null() ? variance : Value::real(std::sqrt(variance.as_real()));
 }
 
-Value correlation_of(FunctionCall&, Value state) {
-  const Moments moments = read_moments(state);
+Value correlation_of(FunctionCall& call, Value state) {
+  const Moments moments = moments_of(call, state);
   const double product = moments.xx * moments.yy;  // one root is more exact than two, but this can overflow
   const double spread =
       std::isnormal(product) ? std::sqrt(product) : std::sqrt(moments.xx) * std::sqrt(moments.yy);
@@ -166,7 +268,7 @@ Value correlation_of(FunctionCall&, Value state) {
 }
 
 Value summary_of(FunctionCall& call, Value state) {
-  const Moments moments = read_moments(state);
+  const Moments moments = moments_of(call, state);
   return call.arena().map({Value::string("sample_size"), Value::real(moments.count), Value::string("sum"),
                            Value::real(moments.sum_x), Value::string("mean"), mean_of(call, state)});
 }

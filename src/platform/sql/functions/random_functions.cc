@@ -44,7 +44,7 @@ Value random_uuid(FunctionCall& call) {
 
 Value uuid_of_bytes(FunctionCall& call) {
   const ByteView bytes = call[0].as_bytes();
-  if (bytes.size() != 16) return {};
+  if (bytes.size() != 16) return call.fail("a UUID has 16 bytes");
   return call.arena().string(UuidText(bytes).view());
 }
 

@@ -79,8 +79,7 @@ Value split_to_map(FunctionCall& call) {
     const size_t at = find_text(text, call.text(2));
     if (at == kNoMatch) continue;
     entries.add(Value::string(text.substr(0, at)));
-    const std::string_view rest = text.substr(at + call.text(2).size());
-    entries.add(Value::string(rest.substr(0, find_text(rest, call.text(2)))));
+    entries.add(Value::string(text.substr(at + call.text(2).size())));
   }
   return call.context().failed() ? Value() : make_map(entries.values(), call.arena());
 }
@@ -141,12 +140,17 @@ Value position_in_string(FunctionCall& call) {
 }
 
 void append_capitalized(std::string_view text, std::string& out) {
-  constexpr std::string_view kSpaces = " \t\n\v\f\r";
-  text.remove_prefix(std::min(text.find_first_not_of(kSpaces), text.size()));
+  const auto take_word_character = [](std::string_view& rest) {
+    return class_of(take_code_point(rest)) != CharacterClass::other;
+  };
   while (!text.empty()) {
-    // A word, or a single character of white space.
-    std::string_view word = text.substr(0, std::max<size_t>(text.find_first_of(kSpaces), 1));
-    text.remove_prefix(word.size());
+    // A word, or one other character.
+    std::string_view rest = text;
+    if (take_word_character(rest)) {
+      for (std::string_view ahead = rest; !ahead.empty() && take_word_character(ahead);) rest = ahead;
+    }
+    std::string_view word = text.substr(0, text.size() - rest.size());
+    text = rest;
     append_upper_case(take_character(word), out);
     append_lower_case(word, out);
   }
@@ -232,7 +236,7 @@ void add_string_functions(FunctionRegistry& registry) {
       "The pieces between the delimiters, also empty ones. An empty delimiter gives the characters.",
       [](FunctionCall& call) { return Value::array(split_text(call[0], call.text(1), call.context())); });
   strings.add("SPLIT_TO_MAP(text STRING, entry_delimiter STRING, key_delimiter STRING) MAP<STRING, STRING>",
-              "Reads entries such as a=1;b=2. A value ends at a second key_delimiter. A repeated key has its "
+              "Reads entries such as a=1;b=2. A key ends at its first key_delimiter. A repeated key has its "
               "last value.",
               split_to_map);
   strings.add("LPAD(text TEXT, length INTEGER, padding TEXT) TEXT",
@@ -244,10 +248,10 @@ void add_string_functions(FunctionRegistry& registry) {
               [](FunctionCall& call) { return Value::string(trim_controls(call.text(0))); });
   strings.add("UCASE(text STRING) STRING", "The text in upper case.", change_case<append_upper_case>);
   strings.add("LCASE(text STRING) STRING", "The text in lower case.", change_case<append_lower_case>);
-  strings.add(
-      "INITCAP(text STRING) STRING",
-      "Upper case at the start and after white space, lower case elsewhere. Removes leading white space.",
-      change_case<append_capitalized>);
+  strings.add("INITCAP(text STRING) STRING",
+              "Each word with its first character in upper case, and the others in lower case. Words consist "
+              "of letters and digits.",
+              change_case<append_capitalized>);
   strings.add("REVERSE(text STRING) STRING", "The characters in reverse order.", [](FunctionCall& call) {
     return Value::string(reverse_characters(call.text(0), call.arena()));
   });

@@ -59,7 +59,8 @@ std::string TimeZone::abbreviation_at(int64_t unix_seconds) const {
 
 int64_t TimeZone::to_unix_seconds(int64_t local_seconds) const {
   if (!region_) return local_seconds - fixed_offset_;
-  return region_->lookup(cctz::civil_second() + local_seconds).pre.time_since_epoch().count();
+  const auto instants = region_->lookup(cctz::civil_second() + local_seconds);
+  return std::max(instants.pre, instants.post).time_since_epoch().count();
 }
 
 void append_offset(int32_t offset, OffsetStyle style, std::string& out) {

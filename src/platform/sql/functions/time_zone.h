@@ -23,7 +23,7 @@ class TimeZone {
   int32_t offset_at(int64_t unix_seconds) const;
   /// "BST"; "GMT-03:00" where the database has no abbreviation.
   std::string abbreviation_at(int64_t unix_seconds) const;
-  /// A local time that is skipped or repeated gets the offset before the transition, as in Java.
+  /// A local time that is skipped or repeated is the later of its two instants, as in PostgreSQL.
   int64_t to_unix_seconds(int64_t local_seconds) const;
 
  private:

@@ -4,6 +4,7 @@
 #include "base/strings/text.h"
 #include "platform/http/message.h"
 #include "platform/http/syntax.h"
+#include "platform/sql/expression/values.h"
 #include "platform/sql/functions/built_in.h"
 
 namespace millrace::sql {
@@ -99,12 +100,12 @@ Value extract_url_part(FunctionCall& call) {
 }
 
 Value extract_url_parameter(FunctionCall& call) {
-  // As in ksqlDB the query is decoded before it is split, so %26 separates parameters, too.
-  const Value query = decode_url_part(call, split_url(call).query);
+  const Value query = split_url(call).query;
   for (std::string_view rest = query.is_null() ? "" : query.as_string(); !rest.empty();) {
     std::string_view name = take_until(rest, '&');
     const Value value = take_url_suffix(name, '=');
-    if (name == call.text(1)) return value.is_null() ? Value::string("") : value;
+    if (equal_values(decode_url_part(call, Value::string(name)), call[1]))
+      return value.is_null() ? Value::string("") : decode_url_part(call, value);
   }
   return {};
 }
@@ -141,10 +142,9 @@ void add_url_functions(FunctionRegistry& registry) {
           extract_url_part<&UrlParts::query>);
   url.add("URL_EXTRACT_FRAGMENT(url STRING) STRING", "The decoded text after #, or NULL.",
           extract_url_part<&UrlParts::fragment>);
-  url.add(
-      "URL_EXTRACT_PARAMETER(url STRING, name STRING) STRING",
-      "The value of the first parameter with this name in the decoded query, or NULL. Empty if it has no =.",
-      extract_url_parameter);
+  url.add("URL_EXTRACT_PARAMETER(url STRING, name STRING) STRING",
+          "The decoded value of the first parameter with this name, or NULL. Empty if it has no =.",
+          extract_url_parameter);
   url.add("URL_ENCODE_PARAM(text STRING) STRING", "Encodes as an HTML form does; a space becomes +.",
           encode_url_parameter);
   url.add("URL_DECODE_PARAM(text STRING) STRING", "The reverse of URL_ENCODE_PARAM.", decode_url_parameter);

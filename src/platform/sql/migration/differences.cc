@@ -26,15 +26,20 @@ constexpr FunctionDifference kFunctionDifferences[] = {
     {"PARSE_DATE,PARSE_TIME,PARSE_TIMESTAMP,STRINGTODATE,STRINGTOTIMESTAMP",
      "stops the query at a text that is no valid date or time, unless it is inside TRY()"},
     {"CONVERT_TZ", "is right also within hours of a change to or from daylight saving time"},
+    {"CONVERT_TZ,PARSE_TIMESTAMP,STRINGTOTIMESTAMP",
+     "takes the later instant for a local time that is repeated"},
     {"DATEADD,DATESUB", "rounds a part of a day down, also before 1970"},
     {"LEN,SUBSTRING,INSTR,LPAD,RPAD,MASK_LEFT,MASK_RIGHT,MASK_KEEP_LEFT,MASK_KEEP_RIGHT",
      "counts characters, not UTF-16 units"},
     {"TEXTCAT", "(the operator ||) is NULL if one side is"},
     {"INSTR,ARRAY_CONTAINS,IS_JSON_STRING", "is NULL for a NULL argument"},
     {"ARRAY_JOIN", "leaves out NULL items"},
+    {"INITCAP", "begins a word after any character that is no letter or digit"},
+    {"SPLIT_TO_MAP", "keeps a second delimiter in the value"},
+    {"URL_EXTRACT_PARAMETER", "keeps an encoded & in the value"},
     {"SLICE", "limits its bounds to the array"},
     {"EXTRACTJSONFIELD,JSON_RECORDS", "gives NULL for JSON's null, and stops the query at invalid JSON"},
-    {"TO_BYTES,FROM_BYTES,ENCODE,CHR", "stops the query at input that it cannot convert"}};
+    {"TO_BYTES,FROM_BYTES,ENCODE,CHR,UUID", "stops the query at input that it cannot convert"}};
 
 class DifferenceList {
  public:
@@ -81,8 +86,8 @@ std::vector<std::string> result_differences(const ast::Query& select, const Quer
     for (const ast::Expression& key : *clause) list.visit(key);
   }
   if (plan.grouping) {
-    list.note(plan.grouping->has_null_group ? "rows with a NULL in GROUP BY form groups"
-                                            : "a row whose value of GROUP BY is NULL stops the query");
+    list.note(plan.has_null_group() ? "rows with a NULL in GROUP BY form groups"
+                                    : "a row whose value of GROUP BY is NULL stops the query");
     if (plan.grouping->rejects_late) list.note("a record that is over 24 hours late stops the query");
     if (plan.grouping->row_count) list.note("a group is deleted when its last row leaves it");
   }

@@ -181,12 +181,15 @@ class QueryAnalyzer {
     } else if (plan_.joins.empty()) {
       plan_.inputs[0].keyed = true;
     }
-    // A record without a key cannot be a row of a table's topic. The key of a push query reaches no topic.
-    grouping.has_null_group = !target_.persistent || new_key_.size() > 1;
+
     if (!target_.persistent) {
       plan_.key.format = DataFormat::internal;
       plan_.key.wrapped = true;
     }
+    // After a join, the records without a key are not in one task.
+    const bool meets_nulls = !grouping.keys.empty() || plan_.joins.empty();
+    plan_.key.holds_null = plan_.places_keys && meets_nulls && plan_.key.can_hold_null();
+    if (grouping.keys.empty()) plan_.inputs[0].key.holds_null = plan_.key.holds_null;
     if (query_.window) {
       TRY_ASSIGN(grouping.windows, windows_of_clause(*query_.window, grouping.emit_final));
       grouping.rejects_late =
@@ -314,7 +317,9 @@ class QueryAnalyzer {
     std::vector<Aggregate>& aggregates = plan_.grouping->aggregates;
     TRY_ASSIGN(const size_t index, call_index(call));
     if (index == aggregates.size()) {
-      TRY_ASSIGN(Aggregate aggregate, compile_aggregate(call, input_scope_));
+      Scope scope = input_scope_;
+      scope.undoes_rows = plan_.inputs[0].source->table;
+      TRY_ASSIGN(Aggregate aggregate, compile_aggregate(call, scope));
       if (plan_.inputs[0].source->table && !aggregate.can_undo()) {
         return refusal(
             call.position,

@@ -59,6 +59,11 @@ Status FromClause::add_join(const ast::Join& join) {
   } else {
     step.key = internal_key({{.type = type}});
   }
+  // NULL equals nothing, so no key of a join is Encoding::null_key(). Between tables such a row could be a result,
+  // twice even, and is therefore an error.
+  step.key.holds_null = false;
+  if (step.method == PlanJoin::Method::tables)
+    plan_.inputs.front().key.holds_null = plan_.inputs.back().key.holds_null = false;
   const bool left_stays = left_keyed && plan_.key.same_bytes(step.key);
   TRY(check_join_windows(plan_.windows, right.source->windows, left_stays && right_keyed, join.position));
   if (left_stays && plan_.joins.empty()) plan_.inputs[0].keyed = true;

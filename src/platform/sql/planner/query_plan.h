@@ -70,7 +70,7 @@ struct PlanGrouping {
   bool emit_final = false;
   bool rejects_late = false;  ///< no clause of the statement says when a window closes
   bool fills_key_slots = false;
-  bool has_null_group = false;  ///< the key can hold a NULL; otherwise such a row is an error
+
   // For a table, whose rows can leave a group. Each is the index of a COUNT among the aggregates.
   std::optional<size_t> row_count{};        ///< at 0 the group is deleted
   std::map<size_t, size_t> value_counts{};  ///< by the index of a SUM, which is NULL at 0
@@ -110,6 +110,9 @@ struct QueryPlan {
   SourcePtr sink{};  ///< null if the query writes no topic
   /// After CREATE OR REPLACE: Encoding::stored_type, by the names of stored_rows(). Each new field is at the end.
   std::map<std::string, SqlType> stored_types{};
+
+  /// Whether a NULL in GROUP BY forms a group; otherwise such a row is an error.
+  bool has_null_group() const { return key.columns.size() > 1 || key.holds_null; }
 };
 
 /// The grace period of windows and stream joins that declare none.

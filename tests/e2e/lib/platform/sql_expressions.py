@@ -1,12 +1,6 @@
 """Generates rows and expressions, each in Millrace's SQL and in PostgreSQL's.
 
-The intended differences, which the generator therefore leaves out or writes in two ways:
-
-- A DECIMAL quotient has the scale of its type, and a DOUBLE becomes a DECIMAL by its shortest digits, not by 15.
-- A function whose argument is NULL does not evaluate the later ones, so they cannot fail.
-- A negative start of SUBSTRING counts from the end. LOG is the natural logarithm. TRIM also removes control characters.
-- ROUND of a DOUBLE is a BIGINT, and so is SUM of a BIGINT. AVG is a DOUBLE.
-- The text of a DOUBLE and of a TIMESTAMP has another layout.
+docs/reference/sql-functions.md lists the intended differences, which the generator leaves out or writes in two ways.
 """
 
 import dataclasses
@@ -38,7 +32,7 @@ VALUES: dict[str, list[Any]] = {
     BOOLEAN: [True, False],
     DATE: ["1970-01-01", "1969-12-31", "2024-02-29", "1582-10-10", "9999-12-30"],
     TIMESTAMP: ["1970-01-01T00:00:00", "1969-12-31T23:59:59.999", "2026-03-29T01:30:00", "2026-03-29T00:30:00"]
-    + ["2026-10-25T03:30:00.001"],
+    + ["2026-10-25T02:30:00", "2026-10-25T03:30:00.001"],
 }
 COLUMNS = {f"{letter}{n}": kind for letter, kind in zip("ilxmspdt", TYPES) for n in (1, 2)}
 LITERALS = {INT: ["0", "2", "5", "100"], STRING: ["''", "'a'", "'é'"], DECIMAL: ["0.5", "2.25"], BIGINT: ["3000000000"]}
