@@ -65,6 +65,9 @@ class SourceContext : public virtual Context {
   virtual Result<std::vector<Message>> read_topic(const std::string& topic, int64_t offset) = 0;
   /// For a source that copies tables (table_topics.h). Null unless a task runs.
   virtual TableTopics* table_topics() { return nullptr; }
+  /// Names a topic of the connector, before any transform. A source with several topics names them all before its first
+  /// record, so that the worker can tell a predicate that matches none of them.
+  virtual void expect_topic(std::string_view /*topic*/) {}
 };
 
 class SourceTask {

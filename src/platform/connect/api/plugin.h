@@ -134,6 +134,8 @@ class Transform {
   virtual Result<bool> apply(Record& record, serde::Arena& arena) = 0;
   /// Whether it removes or masks data, so that a record must not be published before it has passed this transform.
   virtual bool hides() const { return false; }
+  /// Whether the record has something that it is meant to hide, at any depth.
+  virtual bool would_hide(const Record&) const { return hides(); }
 };
 
 struct TransformPlugin {
@@ -144,8 +146,12 @@ struct TransformPlugin {
 /// The condition of a transform (KIP-585).
 class Predicate {
  public:
+  /// What alone decides the result.
+  enum class Subject : uint8_t { topic, tombstone, other };
+
   virtual ~Predicate() = default;
   virtual bool test(const Record& record) = 0;
+  virtual Subject subject() const { return Subject::other; }
 };
 
 struct PredicatePlugin {

@@ -30,19 +30,41 @@ Pipeline::Pipeline(TaskContext& context,
     make(given.transform, step.transform);
     make(given.predicate, step.predicate);
   }
+  context.on_expect_topic = [this](std::string_view topic) { route(topic); };
+}
+
+Status Pipeline::check_spared(const Step& step, const Record& record) {
+  // A mistake in a negated predicate hides more, not less.
+  if (step.config->negate || !step.transform->hides()) return {};
+  const Predicate::Subject subject = step.predicate->subject();
+  const bool misses_topics = subject == Predicate::Subject::topic && !step.has_selected;
+  const bool misses_values =
+      subject == Predicate::Subject::tombstone && step.config->transform.plugin->info.class_name.ends_with("$Value");
+  if (!(misses_topics || misses_values) || !step.transform->would_hide(record)) return {};
+  return wrong_setting(
+      step.config->transform.prefix + "predicate",
+      fmt::format("a record of topic {} has data that this transform hides, but the predicate {}",
+                  bounded_text(record.topic),
+                  misses_topics ? "matches no topic of the connector. Correct its pattern, which must match the whole "
+                                  "name, or use negate=true with a pattern for the topics that may keep the data"
+                                : "selects only tombstones. Set negate=true"));
 }
 
 Result<bool> Pipeline::transform(Record& record, serde::Arena& arena) {
   const Origin origin = record.origin;
-  for (const Step& step : steps_) {
-    if (step.predicate && step.predicate->test(record) == step.config->negate) continue;
+  for (Step& step : steps_) {
+    if (step.predicate && step.predicate->test(record) == step.config->negate) {
+      TRY(check_spared(step, record));
+      continue;
+    }
+    step.has_selected = true;
     Result<bool> kept = step.transform->apply(record, arena);
     record.origin = origin;  // a transform may replace the whole record
     if (kept.ok() && *kept) continue;
     if (kept.ok()) return false;
     const auto hides = [](const Step& later) { return later.transform->hides(); };
     stage_ = {"TRANSFORMATION", &step.config->transform.plugin->info,
-              std::any_of(&step, &std::as_const(steps_).back() + 1, hides)};
+              std::any_of(&step, &steps_.back() + 1, hides)};
     if (kept.code() != ErrorCode::invalid_config) return kept;
     return Error(kept.code(), step.config->transform.prefix + kept.error().message);
   }
@@ -52,9 +74,10 @@ Result<bool> Pipeline::transform(Record& record, serde::Arena& arena) {
 Pipeline::Route Pipeline::route(std::string_view topic) {
   serde::Arena arena;
   Route route{std::string(topic)};
-  for (const Step& step : steps_) {
+  for (Step& step : steps_) {
     Record record{.topic = route.topic};
     if (step.predicate && step.predicate->test(record) == step.config->negate) continue;
+    step.has_selected = true;
     const Result<bool> kept = step.transform->apply(record, arena);
     if (kept.ok() && *kept) route.topic = std::string(record.topic);
     if (kept.ok() && !*kept) route.keeps_tombstones = false;

@@ -35,6 +35,7 @@ class Pipeline {
     bool keeps_tombstones = true;
   };
   /// What the transforms do with a tombstone for `topic`. Those that route by content leave the topic as it is.
+  /// Call it for all topics of the connector before the first record; see check_spared().
   Route route(std::string_view topic);
 
   /// Succeeds if the task may go on without a record, and then logs it; the caller adds it to the DeadLetters.
@@ -48,9 +49,13 @@ class Pipeline {
     std::unique_ptr<Transform> transform;
     std::unique_ptr<Predicate> predicate;
     const TransformStep* config = nullptr;
+    bool has_selected = false;  // the predicate is true for some topic of the connector
   };
 
   Result<bool> transform(Record& record, serde::Arena& arena);
+  /// For a record that the step's predicate has passed over. Error: invalid_config, if the step hides data and its
+  /// predicate can select nothing that has such data.
+  static Status check_spared(const Step& step, const Record& record);
   Error failed(Converter::Role role, Error why);
   Error unreadable(Converter::Role role, const record::OptionalBytes& data, Error why);
 

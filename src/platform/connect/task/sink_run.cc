@@ -108,6 +108,7 @@ class SinkRun final : public Run {
     if (topics != topics_) {
       finish();
       topics_ = std::move(topics);
+      for (const std::string& topic : topics_) pipeline_.route(topic);
       if (!topics_.empty()) subscribe();
     }
     TRY(measure_lag());

@@ -104,6 +104,9 @@ class TaskContext final : public SourceContext, public SinkContext, private Trac
     return on_read_topic(topic, offset);
   }
   TableTopics* table_topics() override { return tables; }
+  void expect_topic(std::string_view topic) override {
+    if (on_expect_topic) on_expect_topic(topic);
+  }
   Result<size_t> partition_count(const std::string& topic) override;
   Status reject(const Record& record, Error why) override { return on_reject(record, std::move(why)); }
   Status skip(const Record& record, Error why) override {
@@ -138,7 +141,8 @@ class TaskContext final : public SourceContext, public SinkContext, private Trac
   std::function<Result<RecordMatch>(const client::TopicPartition&, int64_t, std::optional<Fingerprint>)>
       on_match_record;
   std::function<Status()> on_await_dead_letters;
-  std::function<void()> on_retry;  ///< may be empty
+  std::function<void()> on_retry;  ///< may be empty, as may the next
+  std::function<void(std::string_view)> on_expect_topic;
   bool commit_requested = false;
   /// Shows what the run does, unless the connector has its own words. `instead`: also then.
   void describe(std::string_view words, bool instead = false);

@@ -156,6 +156,9 @@ constexpr Option kReplaceOptions[] = {
 
 class ReplaceField final : public PartTransform {
   bool hides() const override { return !excluded_.empty() || !included_.empty(); }
+  bool would_hide(const Record& record) const override {
+    return included_.empty() ? has_any_name(part_of(record), excluded_) : !part_of(record).value.is_null();
+  }
 
   Status configure(const service::Options& options) override {
     excluded_ = options.list("exclude");
@@ -236,6 +239,7 @@ constexpr Option kMaskOptions[] = {
 
 class MaskField final : public PartTransform {
   bool hides() const override { return true; }
+  bool would_hide(const Record& record) const override { return has_any_name(part_of(record), names_); }
 
   Status configure(const service::Options& options) override {
     names_ = options.list("fields");

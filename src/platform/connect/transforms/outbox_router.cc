@@ -27,8 +27,8 @@ constexpr service::Option kOutboxOptions[] = {
    .doc = "A payload that is a JSON object becomes a struct. Another payload stays a string, as does one with an array of mixed types or a number that a double would round."},
   {.name = "table.json.payload.null.behavior", .type = service::OptionType::choice, .default_value = "ignore", .allowed = "ignore,optional_bytes",
    .doc = "Whether a member that is null is left out of that struct, or is optional bytes."},
-  {.name = "table.op.invalid.behavior", .type = service::OptionType::choice, .default_value = "warn", .allowed = "warn,error,fatal",
-   .doc = "An update of the outbox is logged and dropped, or with `fatal` a bad record. Deletes are dropped."},
+  {.name = "table.op.invalid.behavior", .type = service::OptionType::choice, .default_value = "fatal", .allowed = "warn,error,fatal",
+   .doc = "An update of the outbox is an invalid record; with `warn` or `error` it is logged and dropped. Deletes are dropped."},
   {.name = "route.by.field", .default_value = "aggregatetype", .doc = "The text column from which the topic is made."},
   {.name = "route.topic.regex", .default_value = "(?<routedByValue>.*)", .doc = "If its value matches, the topic is the replacement; otherwise the value."},
   {.name = "route.topic.replacement", .default_value = "outbox.event.${routedByValue}", .doc = "With `$1` or `${name}` for a group."},
@@ -170,7 +170,8 @@ class OutboxRouter final : public Transform {
                }));
     if (!*envelope) return true;
     const std::string_view operation = (*envelope)->operation(event.value);
-    if (operation == "u" && refuses_updates_) return bad_record("a row of the outbox was updated");
+    if (operation == "u" && refuses_updates_) return bad_record("a row of the outbox was updated, and only inserts become messages. If the application only marks "
+                        "rows as sent, set the transform's table.op.invalid.behavior=warn");
     if (operation == "u")
       context_->trace().warn("dropping an update of the outbox in topic {}", record.topic);
     const Datum row{(*envelope)->row, event.value[(*envelope)->after]};

@@ -31,6 +31,7 @@ class PartTransform : public Transform {
   virtual Status change(Datum& datum, Record& record, Arena& arena) = 0;
 
   Context& context() const { return *context_; }
+  Datum part_of(const Record& record) const { return record.*part_; }
   Schemas& schemas() const { return context_->schemas(); }
   /// A field of a struct whose schema may be optional, with regard to replace.null.with.default.
   Value field_of(const Schema& schema, Value record, size_t index) const {

@@ -246,6 +246,10 @@ class DropHeaders final : public Transform {
     return {};
   }
   bool hides() const override { return true; }
+  bool would_hide(const Record& record) const override {
+    return std::ranges::any_of(record.headers,
+                               [&](const Header& header) { return std::ranges::contains(names_, header.name); });
+  }
 
   Result<bool> apply(Record& record, Arena& arena) override {
     if (record.headers.empty()) return true;
@@ -286,6 +290,7 @@ struct HasHeaderKey final : Predicate {
 struct RecordIsTombstone final : Predicate {
   Status configure(const service::Options&, Context&) { return {}; }
   bool test(const Record& record) override { return record.value.value.is_null(); }
+  Subject subject() const override { return Subject::tombstone; }
 };
 
 constexpr service::Option kTopicMatchesOptions[] = {
@@ -299,6 +304,7 @@ struct TopicNameMatches final : Predicate {
   bool test(const Record& record) override {
     return topics.find(record.topic, [&](re2::StringPiece name) { return RE2::FullMatch(name, *regex); });
   }
+  Subject subject() const override { return Subject::topic; }
 
   std::unique_ptr<RE2> regex;
   TopicCache<bool> topics;

@@ -7,6 +7,7 @@
 #include "platform/connect/api/change_event.h"
 #include "platform/connect/converters/value_text.h"
 #include "platform/connect/transforms/part_transform.h"
+#include "platform/connect/transforms/required_names.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/scalar_text.h"
 
@@ -22,6 +23,13 @@ class TypeTransform : public PartTransform {
   std::vector<std::pair<std::string, const Schema*>> targets_;
   /// Kafka's Cast keeps defaults, the name of a whole, and the schema of a null. Its TimestampConverter keeps none.
   bool keeps_attributes_ = false;
+
+  /// Call it when `targets_` has the fields of the setting `key`.
+  void require_targets(const service::Options& options, std::string_view key) {
+    std::vector<std::string> names;
+    for (const auto& [name, target] : targets_) names.push_back(name);
+    required_ = {options, key, std::move(names)};
+  }
 
  private:
   struct Plan {
@@ -43,7 +51,7 @@ class TypeTransform : public PartTransform {
     return schemas().optional(schemas().add(std::move(to)), is_optional(from));
   }
 
-  Result<Plan> plan(const Schema& schema) {
+  Result<Plan> plan(const Schema& schema, std::string_view topic) {
     Plan out;
     if (is_whole()) {
       Schema to = *targets_[0].second;
@@ -57,6 +65,7 @@ class TypeTransform : public PartTransform {
       return out;
     }
     TRY_ASSIGN(const Schema* type, struct_of(schema));
+    TRY(required_.check(topic, [type](std::string_view name) { return type->find(name).has_value(); }));
     Schema to = basics_of(*type);
     to.fields = type->fields;
     for (const auto& [name, target] : targets_) {
@@ -71,12 +80,13 @@ class TypeTransform : public PartTransform {
     return out;
   }
 
-  Status change_schemaless(Value& value, Arena& arena) {
+  Status change_schemaless(Value& value, std::string_view topic, Arena& arena) {
     if (is_whole()) {
       TRY_ASSIGN(value, convert_any(nullptr, value, *targets_[0].second, arena));
       return {};
     }
     TRY_ASSIGN(MapEditor map, MapEditor::copy(value, targets_.size(), arena));
+    TRY(required_.check(topic, [&](std::string_view name) { return value.find(name) != nullptr; }));
     for (const auto& [name, target] : targets_) {
       const Result<Value> converted = convert_any(nullptr, map.get(name), *target, arena);
       if (!converted) return serde::in_field(name, converted.error());
@@ -86,10 +96,10 @@ class TypeTransform : public PartTransform {
     return {};
   }
 
-  Status change(Datum& datum, Record&, Arena& arena) final {
+  Status change(Datum& datum, Record& record, Arena& arena) final {
     if (datum.value.is_null() && (datum.schema == nullptr || keeps_attributes_)) return {};
-    if (datum.schema == nullptr) return change_schemaless(datum.value, arena);
-    const Result<Plan*> known = plans_.find(datum.schema, [&] { return plan(*datum.schema); });
+    if (datum.schema == nullptr) return change_schemaless(datum.value, record.topic, arena);
+    const Result<Plan*> known = plans_.find(datum.schema, [&] { return plan(*datum.schema, record.topic); });
     if (!known) return known.error();
     if (is_whole()) {
       TRY_ASSIGN(datum.value, convert_any(datum.schema, datum.value, *targets_[0].second, arena));
@@ -107,6 +117,7 @@ class TypeTransform : public PartTransform {
     return {};
   }
 
+  RequiredNames required_;
   Plans<Plan> plans_;
 };
 
@@ -152,7 +163,7 @@ constexpr service::Option kCastOptions[] = {{.name = "spec",
                                                     "whole key or value. The types are `int8`, `int16`, "
                                                     "`int32`, `int64`, `float32`, `float64`, `boolean` and "
                                                     "`string`."},
-                                            kReplaceNull};
+                                            kOptionalNames, kReplaceNull};
 
 class Cast final : public TypeTransform {
   Status configure(const service::Options& options) override {
@@ -171,6 +182,7 @@ class Cast final : public TypeTransform {
       std::erase_if(targets_, [field = &name](const auto& earlier) { return earlier.first == *field; });
       targets_.emplace_back(name, schemas().primitive(type));
     }
+    require_targets(options, "spec");
     return targets_.empty() ? wrong_setting("spec", "names no type") : Status();
   }
 
@@ -241,7 +253,7 @@ constexpr service::Option kTimestampOptions[] = {
      .default_value = "milliseconds",
      .allowed = "seconds,milliseconds,microseconds,nanoseconds",
      .doc = "The unit of an int64 that is read or written."},
-    kReplaceNull};
+    kOptionalNames, kReplaceNull};
 
 class TimestampConverter final : public TypeTransform {
   Status configure(const service::Options& options) override {
@@ -251,6 +263,7 @@ class TimestampConverter final : public TypeTransform {
                                                        : type == "Date" ? schemas().date()
                                                        : type == "Time" ? schemas().time()
                                                                         : schemas().timestamp());
+    require_targets(options, "field");
     unit_ns_ = unit == "seconds"        ? 1'000'000'000
                : unit == "milliseconds" ? kMsNs
                : unit == "microseconds" ? 1000

@@ -15,6 +15,7 @@ class SinkVerifyRun final : public VerifyRun {
   Status compare(Comparison& comparison) override {
     reads_committed_ = config_.client_options().text("isolation.level") == "read_committed";
     TRY_ASSIGN(topics_, topics_of_sink(context_.worker().config, config_, session_));
+    for (const std::string& topic : topics_) pipeline_.route(topic);
     TRY_ASSIGN(const TopicOffsets ends, bounds_of(topics_, client::kLatest));
     if (ends.empty())
       return Error(ErrorCode::invalid_config,

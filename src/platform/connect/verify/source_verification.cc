@@ -146,6 +146,7 @@ class SourceVerifyRun final : public VerifyRun {
     verifier_.reset();
     TRY_ASSIGN(verifier_,
                config_.connector.plugin->make_source_verifier(config_.connector.options(), context_));
+    for (const std::string& topic : verifier_->topics()) pipeline_.route(topic);
     begin("reading the tables");
     client::TopicPartition where;
     client::RecordView view{};

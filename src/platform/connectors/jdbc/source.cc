@@ -92,6 +92,7 @@ class JdbcSourceTask final : public connect::SourceTask {
     std::set<size_t> slots;
     for (const auto& [name, slot] : chosen) {
       slots.insert(slot);
+      context_.expect_topic(settings_.topic_prefix + name.name);
       if (!is_mine(slot)) continue;
       if (auto known = readers_.extract(name.text())) {
         found.insert(std::move(known));
