@@ -48,6 +48,8 @@ final class Differences {
   private String otherConverter() {
     if (is("StringConverter write") && ours.matches(Pattern.quote(java).replaceAll("\\[B@\\p{XDigit}+", "\\\\E[\\\\w+/=]*\\\\Q")))
       return "bytes in a text are base64; Java writes the address of the array";
+    if (is("StringConverter read") && ourError.contains("not UTF-8") && java.contains("\uFFFD"))
+      return "bytes that are not UTF-8 are an error; Java replaces them";
     if (is("StringConverter write") && ourError.contains("ISO-8859-1 lacks") && java.contains("?"))
       return "a character that the encoding lacks is an error; Java writes a question mark";
     if (is("(Boolean|ByteArray)Converter write") && javaError.contains("Invalid schema type") && c.input().get(1).isNull() && c.ours().isNull())

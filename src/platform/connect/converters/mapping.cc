@@ -224,6 +224,12 @@ Result<Mapping> Mapping::compile(const Schema& from, const Schema& to, bool repl
   return Compiler(replace_null).compile(from, to);
 }
 
+void Mapping::reject_lost_nulls() {
+  // A field that the record does not have at all has no `from_`, and rightly gets its default.
+  if (from_ != nullptr && to_->element == nullptr && for_null_ && !for_null_->is_null()) for_null_.reset();
+  for (Mapping& child : children_) child.reject_lost_nulls();
+}
+
 Result<Value> Mapping::convert(Value value, Arena& arena) const {
   if (value.is_null()) return for_null_ ? Result(*for_null_) : serde::type_mismatch(*to_, "null");
   switch (step_) {

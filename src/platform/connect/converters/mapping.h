@@ -27,6 +27,8 @@ class Mapping {
   /// The schemas must outlive the result. With `replace_null`, null becomes the default of `to` also where `to`
   /// allows null. Error: invalid_record, also if `to` has no place for a field of `from`.
   static Result<Mapping> compile(const Schema& from, const Schema& to, bool replace_null = false);
+  /// Afterwards a null is an error where it would have become the default of a scalar field.
+  void reject_lost_nulls();
 
   /// `value` must fit `from`. Error: invalid_record.
   Result<Value> apply(Value value, Arena& arena) const {

@@ -1,6 +1,7 @@
 // AvroConverter, ProtobufConverter and JsonSchemaConverter. Each record is read with the schema that it names.
 
 #include <map>
+#include <set>
 
 #include "base/strings/text.h"
 #include "platform/connect/api/proxy.h"
@@ -24,6 +25,7 @@ struct RegistrySettings {
   int32_t schema_id = -1;
   bool normalize = false;
   bool validate = false;
+  bool has_default_nulls = false;  ///< the user has not chosen how Protobuf marks optional fields
   SchemaStyle schema{};
   JsonStyle json{};
   registry::ClientConfig client{};
@@ -210,21 +212,25 @@ class RegistryConverter final : public Converter {
                       about_name ? "; set scrub.invalid.names=true" : "");
   }
 
-  /// A subject can have the same Protobuf schema without the names of Debezium's types, from Confluent's converter. Keys
-  /// must keep that one, because its id is among the bytes that choose their partition.
-  Status keep_schema_without_names(const std::string& subject, const Schema* schema, Writer& writer) {
+  /// A subject can have the same Protobuf schema without the names of Debezium's types or without the label `optional`,
+  /// as Confluent's converter writes it. Keys must keep that one, because its id is among the bytes that choose their
+  /// partition.
+  Status keep_plainer_schema(const std::string& subject, const Schema* schema, Writer& writer) {
     if (settings_.format != serde::Format::protobuf) return {};
     if (settings_.part == serde::RecordPart::value && settings_.auto_register) return {};
-    SchemaStyle style = settings_.schema;
-    style.connect_meta_data = false;
-    TRY_ASSIGN(const serde::ParsedSchemaPtr plain, own_schema(schema, style));
-    const registry::SchemaContent content{.format = settings_.format, .text = plain->canonical_text()};
-    if (content.text == writer.parsed->canonical_text()) return {};
-    const auto found = client_.look_up(subject, content, settings_.normalize);
-    if (found) {
+    std::set<std::string> tried{std::string(writer.parsed->canonical_text())};
+    for (const auto& [has_names, has_labels] : {std::pair{false, false}, {true, false}, {false, true}}) {
+      SchemaStyle style = settings_.schema;
+      style.connect_meta_data = has_names;
+      if (settings_.has_default_nulls) style.optional_for_nullables = has_labels;
+      TRY_ASSIGN(const serde::ParsedSchemaPtr plain, own_schema(schema, style));
+      const registry::SchemaContent content{.format = settings_.format, .text = plain->canonical_text()};
+      if (!tried.insert(content.text).second) continue;
+      const auto found = client_.look_up(subject, content, settings_.normalize);
+      if (found.code() == ErrorCode::not_found) continue;
+      if (!found) return from_registry(found.error(), "subject " + subject, false);
       writer.parsed = plain;
-    } else if (found.code() != ErrorCode::not_found) {
-      return from_registry(found.error(), "subject " + subject, false);
+      break;
     }
     return {};
   }
@@ -248,7 +254,7 @@ class RegistryConverter final : public Converter {
     if (name.empty() && settings_.strategy != serde::SubjectStrategy::topic_name)
       return bad_record("the subject name strategy needs a schema that has a name");
     const std::string subject = serde::subject_name(settings_.strategy, topic, settings_.part, name);
-    if (!chosen) TRY(keep_schema_without_names(subject, schema, writer));
+    if (!chosen) TRY(keep_plainer_schema(subject, schema, writer));
     const registry::SchemaContent content{.format = settings_.format,
                                           .text = chosen ? "" : writer.parsed->canonical_text()};
     const auto found = find_or_register(subject, content);
@@ -259,6 +265,7 @@ class RegistryConverter final : public Converter {
     if (is_json && (!chosen || schema == nullptr || writer.model->type == Type::any)) return writer;
     TRY_ASSIGN(writer.encoder, writer.parsed->encoder());
     TRY_ASSIGN(writer.mapping, Mapping::compile(*schema, *writer.model, settings_.json.replace_null));
+    if (!settings_.json.replace_null) writer.mapping.reject_lost_nulls();
     return writer;
   }
 
@@ -333,8 +340,10 @@ Result<std::unique_ptr<Converter>> make_registry_converter(serde::Format format,
     style.enhanced = options.flag("enhanced.avro.schema.support");
   } else if (format == serde::Format::protobuf) {
     style.enhanced = options.flag("enhanced.protobuf.schema.support");
-    style.optional_for_nullables = options.flag("optional.for.nullables");
     style.wrapper_for_nullables = options.flag("wrapper.for.nullables");
+    const bool has_chosen_label = options.is_set("optional.for.nullables");
+    settings.has_default_nulls = !has_chosen_label && !style.wrapper_for_nullables;
+    style.optional_for_nullables = has_chosen_label ? options.flag("optional.for.nullables") : settings.has_default_nulls;
     style.struct_for_unions = options.flag("generate.struct.for.unions");
   } else {
     style.optional_for_nonrequired = options.flag("use.optional.for.nonrequired");

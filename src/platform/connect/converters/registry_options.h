@@ -90,9 +90,9 @@ inline constexpr auto kProtobufOptions = with_registry_options(
     {flag_option("enhanced.protobuf.schema.support", "false",
                  "Whether the name of a struct includes the package."),
      flag_option(
-         "optional.for.nullables", "false",
-         "Whether optional fields have the label `optional`. Without this key or the next, a null is read "
-         "back as 0, false or empty."),
+         "optional.for.nullables", "true",
+         "Whether optional fields have the label `optional`, unless the next key is set. Without either, a null is "
+         "an invalid record."),
      flag_option("wrapper.for.nullables", "false",
                  "Whether optional fields have types such as `Int32Value`."),
      flag_option("generate.struct.for.unions", "true",

@@ -26,7 +26,10 @@ class StringConverter final : public Converter {
   Result<Datum> read(std::string_view, record::OptionalBytes data, const record::HeaderRange&,
                      Arena& arena) override {
     if (!data) return Datum{schema_};
-    if (!latin1_) return Datum{schema_, Value::string(repaired_utf8(*data, arena))};
+    if (!latin1_ && !is_utf8(*data))
+      return bad_record("the bytes are not UTF-8; use ByteArrayConverter, the converter of their format, or "
+                        "converter.encoding=ISO-8859-1");
+    if (!latin1_) return Datum{schema_, Value::string(as_text(*data))};
     buffer_.clear();
     for (const uint8_t byte : *data) {
       if (byte >= 0x80) buffer_ += static_cast<char>(0xc0 | byte >> 6);
@@ -103,9 +106,8 @@ class HeaderConverter final : public Converter {
   Result<Datum> read(std::string_view, record::OptionalBytes data, const record::HeaderRange&,
                      Arena& arena) override {
     if (!data) return Datum{};
-    if (parser_) return parser_->parse(repaired_utf8(*data, arena), arena);
-    return is_utf8(*data) ? Datum{string_, Value::string(as_text(*data))}
-                          : Datum{bytes_, Value::bytes(*data)};
+    if (!is_utf8(*data)) return Datum{bytes_, Value::bytes(*data)};
+    return parser_ ? parser_->parse(as_text(*data), arena) : Datum{string_, Value::string(as_text(*data))};
   }
 
   Result<bool> write(std::string_view, Datum datum, Bytes& out) override {

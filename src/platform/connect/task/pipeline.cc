@@ -2,6 +2,7 @@
 
 #include "base/strings/json_string.h"
 #include "base/strings/text.h"
+#include "base/strings/utf8.h"
 #include "platform/connect/config/catalog.h"
 #include "platform/connect/converters/converters.h"
 
@@ -105,7 +106,7 @@ Error Pipeline::unreadable(Converter::Role role, const record::OptionalBytes& da
   if (has_schema_id && !uses_registry) {
     why.message =
         "it begins with a schema id, so it needs AvroConverter, ProtobufConverter or JsonSchemaConverter";
-  } else if (!has_schema_id && std::isalpha(static_cast<unsigned char>(text.front())) != 0) {
+  } else if (!has_schema_id && std::isalpha(static_cast<unsigned char>(text.front())) != 0 && is_utf8(*data)) {
     why.message += "; plain text needs StringConverter";
   }
   return why;
