@@ -28,6 +28,8 @@ class TableTopics {
     bool takes_tombstones = false;  ///< the records have a key, and no transform drops tombstones
     bool gets_every_row = false;    ///< no transform filters the records
     bool lacks_rows = false;        ///< retention had deleted records before this call turned it off
+    /// No tombstone can ever name a row: the records have no key, or their content chooses their topic.
+    bool hides_keys = false;
   };
   struct Removal {
     const TableTopic& table;

@@ -228,8 +228,10 @@ class SourceRun final : public Run {
     std::string_view used_topic;
     for (Record& record : batch_.records) {
       client::RecordView view{};
+      const std::string_view own_topic = record.topic;
       const Result<bool> kept = pipeline_.write(record, batch_.arena, view);
       if (kept.ok() && !*kept) continue;  // a transform has dropped it
+      if (kept.ok() && view.topic != used_topic) TRY(tables_.note_destination(own_topic, view.topic));
       const Status added = kept.ok() ? writer_.add(view) : kept.error();
       if (added.ok()) {
         ++written;

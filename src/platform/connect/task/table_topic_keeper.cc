@@ -1,6 +1,7 @@
 #include "platform/connect/task/table_topic_keeper.h"
 
 #include "base/strings/text.h"
+#include "base/strings/topic_name.h"
 #include "client/admin/configs.h"
 #include "client/offsets.h"
 
@@ -52,6 +53,13 @@ bool TableTopicKeeper::has_transform(std::string_view name_part) const {
   });
 }
 
+bool TableTopicKeeper::routes_by_content() const {
+  return has_transform(".ExtractTopic") ||
+         std::ranges::any_of(output_.context.config().transforms, [](const TransformStep& step) {
+           return !step.transform.settings.text("route.by.field", "").empty();
+         });
+}
+
 TableTopicKeeper::Keeping TableTopicKeeper::keeping_for(const TableTopic& table) const {
   const auto may_merge_keys = [&](const TransformStep& step) {
     const PluginInfo& info = step.transform.plugin->info;
@@ -64,34 +72,52 @@ TableTopicKeeper::Keeping TableTopicKeeper::keeping_for(const TableTopic& table)
 }
 
 Result<TableTopics::Facts> TableTopicKeeper::declare(const TableTopic& table) {
-  if (has_transform(".EventRouter")) return Facts();  // the records of an outbox are messages, not rows
+  if (has_transform(".EventRouter")) {  // the records of an outbox are messages, not rows
+    output_.context.expect_topic(table.topic);
+    return Facts();
+  }
   if (const auto known = declared_.find(table.topic); known != declared_.end() &&
                                                       known->second.key_fields == table.key_fields &&
                                                       known->second.is_key_unique == table.is_key_unique)
     return known->second.facts;
   const Pipeline::Route route = output_.pipeline.route(table.topic);
+  const bool hides_keys = table.key_fields == 0 || routes_by_content();
   Facts facts{.is_table = true,
-              .takes_tombstones = table.key_fields > 0 && route.keeps_tombstones,
-              .gets_every_row = !has_transform("Filter")};
+              .takes_tombstones = !hides_keys && route.keeps_tombstones,
+              .gets_every_row = !has_transform("Filter"),
+              .hides_keys = hides_keys};
   Target& target = targets_[route.topic];
   target.keeping = std::max(target.keeping, keeping_for(table));
   target.sources.insert(table.topic);
-  const Result<bool> lacks_rows = adjust(route.topic, target.keeping);
-  if (lacks_rows.code() == ErrorCode::topic_authorization_failed) {
-    output_.context.trace().warn(
-        "retention may delete rows from topic {}, because the task's login lacks the right DescribeConfigs "
-        "or "
-        "AlterConfigs on it",
-        route.topic);
-  } else {
-    TRY(lacks_rows);
-  }
+  TRY_ASSIGN(const bool lacks_rows, adjust(route.topic, target.keeping));
   declared_[table.topic] = {table.key_fields, table.is_key_unique, facts};
-  facts.lacks_rows = lacks_rows.ok() && *lacks_rows;
+  facts.lacks_rows = lacks_rows;
   return facts;
 }
 
+Status TableTopicKeeper::note_destination(std::string_view source, std::string_view topic) {
+  constexpr size_t kTargetsMax = 100'000;
+  if (targets_.contains(topic) || !declared_.contains(source) || !is_topic_name(topic)) return {};
+  if (targets_.size() >= kTargetsMax)
+    std::erase_if(targets_, [](const auto& target) { return target.second.sources.empty(); });
+  // Any table can send rows here, so a key need not be one row.
+  TRY(adjust(std::string(topic), Keeping::everything));
+  targets_.emplace(topic, Target{.keeping = Keeping::everything});
+  return {};
+}
+
 Result<bool> TableTopicKeeper::adjust(const std::string& topic, Keeping keeping) {
+  Result<bool> lacks_rows = adjust_if_allowed(topic, keeping);
+  if (lacks_rows.code() != ErrorCode::topic_authorization_failed) return lacks_rows;
+  if (chooses_cleanup(output_.context.config().topic_rules.topic(topic).configs)) return false;
+  return Error(lacks_rows.code(),
+               fmt::format("retention could delete rows from topic {}, because the task's login lacks the right "
+                           "DescribeConfigs or AlterConfigs on it. Grant both. If you manage the topic's retention "
+                           "yourself, say so with topic.creation.default.retention.ms",
+                           topic));
+}
+
+Result<bool> TableTopicKeeper::adjust_if_allowed(const std::string& topic, Keeping keeping) {
   blocking::Session& session = output_.session;
   TRY_ASSIGN(const bool is_missing, is_topic_missing(session, topic));
   if (is_missing) return false;
@@ -138,9 +164,12 @@ Result<std::map<std::string, std::string>> TableTopicKeeper::identities() {
   for (const auto& [name, target] : targets_) names.push_back(name);
   if (names.empty()) return found;
   TRY_ASSIGN(const client::ClusterView view, output_.session.metadata(names));
-  for (const auto& [name, target] : targets_) {
+  for (auto& [name, target] : targets_) {
     const client::TopicInfo* topic = view.topic(name);
     if (topic == nullptr) continue;
+    // The brokers or a user can have created it since, with the default retention.
+    if (target.adjusted != topic->id) TRY(adjust(name, target.keeping));
+    target.adjusted = topic->id;
     for (const std::string& source : target.sources)
       found[source] = topic->id.to_string().substr(0, kIdLetters);
   }

@@ -13,6 +13,9 @@ class TableTopicKeeper final : public TableTopics {
   /// Adds the settings that keep every row, if the topic is that of a table and the user has chosen no limit.
   client::NewTopic completed(client::NewTopic topic) const;
 
+  /// Call it before a record of the topic `source` is written to `topic`. Errors: as declare().
+  Status note_destination(std::string_view source, std::string_view topic);
+
   Result<Facts> declare(const TableTopic& table) override;
   Result<std::map<std::string, std::string>> identities() override;
   Result<std::string> ends(const TableTopic& table) override;
@@ -26,6 +29,7 @@ class TableTopicKeeper final : public TableTopics {
   struct Target {
     Keeping keeping = Keeping::latest;
     std::set<std::string> sources{};  // the topics that the transforms send here
+    Uuid adjusted{};                  // the id that the topic had when identities() last looked at its settings
   };
   struct Declaration {
     size_t key_fields = 0;
@@ -34,13 +38,15 @@ class TableTopicKeeper final : public TableTopics {
   };
 
   bool has_transform(std::string_view name_part) const;
+  bool routes_by_content() const;
   Keeping keeping_for(const TableTopic& table) const;
   /// For a topic that may exist. Returns Facts::lacks_rows.
   Result<bool> adjust(const std::string& topic, Keeping keeping);
+  Result<bool> adjust_if_allowed(const std::string& topic, Keeping keeping);
 
   const SourceOutput output_;
-  std::map<std::string, Declaration> declared_;  // by the topic before the transforms
-  std::map<std::string, Target> targets_;        // by the topic after them
+  std::map<std::string, Declaration, std::less<>> declared_;  // by the topic before the transforms
+  std::map<std::string, Target, std::less<>> targets_;        // by the topic after them
 };
 
 }  // namespace millrace::connect

@@ -76,6 +76,11 @@ bool Survey::can_find_stale_keys(const TableName& table) const {
          (found == facts_.end() || (found->second.takes_tombstones && found->second.gets_every_row));
 }
 
+bool Survey::hides_keys(const TableName& table) const {
+  const auto found = facts_.find(table.text());
+  return found != facts_.end() && found->second.hides_keys;
+}
+
 Result<std::string> Survey::topic_ends(const TableName& table) {
   return context_.table_topics()->ends(topic_of(table));
 }

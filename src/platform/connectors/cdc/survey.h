@@ -29,6 +29,8 @@ class Survey {
 
   /// Whether a snapshot of the table shows which keys of its topic have no row.
   bool can_find_stale_keys(const TableName& table) const;
+  /// Whether no record can ever say which rows have left the table; see TableTopics::Facts::hides_keys.
+  bool hides_keys(const TableName& table) const;
   // These three need an empty batch.
   Result<std::string> topic_ends(const TableName& table);
   /// Deletes the keys without a record since `ends`. The result is that of TableTopics::remove_keys().

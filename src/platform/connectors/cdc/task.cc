@@ -85,6 +85,7 @@ class CaptureTask final : public connect::SourceTask {
         .on_joined =
             [this](const TableName& table) { return scope_.includes(table) ? note_missed(table) : Status(); },
         .on_lost_rows = [this](const TableName& table, bool recurs) -> Status {
+          if (!recurs && !known_.stale.contains(table.text())) unreported_losses_.push_back(table);
           TRY(note_lost_rows(table));
           return !recurs && can_mend(table) ? note_missed(table) : Status();
         },
@@ -109,6 +110,20 @@ class CaptureTask final : public connect::SourceTask {
     KnownTables stored = KnownTables::load(context_, recorder_->prefix());
     stored.stale.insert(table.text());
     return context_.store({{stored.to_offset()}});
+  }
+
+  /// Stops the task once for each table whose lost rows no snapshot can delete. KnownTables::stale has the table by then.
+  Status report_losses() {
+    std::vector<std::string> names;
+    for (const TableName& table : std::exchange(unreported_losses_, {})) {
+      if (survey_->hides_keys(table) && !recorder_->skips('d')) names.push_back(table.text());
+    }
+    if (names.empty()) return {};
+    return Error(ErrorCode::invalid_config,
+                 fmt::format("rows may have left {} without a record, and the connector cannot delete them from copies, "
+                             "because the table has no key or a transform routes its rows by their content. Refill the "
+                             "copies, and run `millrace connect restart {}` to continue",
+                             fmt::join(names, ", "), context_.connector()));
   }
 
   Status note_missed(const TableName& table) {
@@ -150,6 +165,7 @@ class CaptureTask final : public connect::SourceTask {
     } else {
       TRY(stream());
     }
+    TRY(report_losses());
     TRY(survey_->guard().review());
     for (const TableName& table : survey_->take_expired()) {
       if (!snapshot_ && can_mend(table)) TRY(note_missed(table));
@@ -380,6 +396,7 @@ class CaptureTask final : public connect::SourceTask {
   const bool reads_new_tables_;
   SnapshotScope scope_;
   KnownTables known_;
+  std::vector<TableName> unreported_losses_;
   std::unique_ptr<Recorder> recorder_;
   std::unique_ptr<ChangeLog> log_;
   std::optional<Survey> survey_;

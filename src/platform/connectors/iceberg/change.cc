@@ -15,9 +15,9 @@ using serde::Kind;
 
 }  // namespace
 
-Result<Change> change_of(const connect::Record& record, const Settings& settings) {
+Result<std::optional<Change>> change_of(const connect::Record& record, const Settings& settings) {
   Change change{.row = record.value, .key = record.key, .where = record.origin.where};
-  if (record.value.value.is_null()) return change;
+  if (record.value.value.is_null()) return std::optional(change);
   using Operation = ChangeEvent::Operation;
   std::optional<ChangeEvent> event;
   if (settings.upserts) {
@@ -39,11 +39,9 @@ Result<Change> change_of(const connect::Record& record, const Settings& settings
   if (operation == Operation::remove) {
     if (!event) change.before = record.value;
     change.row = {};
-    return change;
+    return std::optional(change);
   }
-  // The event has the key of one of the rows, and the others have tombstones.
-  if (operation == Operation::truncate && connect::tombstones_follow(record) && !record.key.value.is_null())
-    return change;
+  if (operation == Operation::truncate && connect::tombstones_follow(record)) return std::optional<Change>();
   if (operation == Operation::truncate)
     return Error(
         ErrorCode::invalid_record,
@@ -60,7 +58,7 @@ Result<Change> change_of(const connect::Record& record, const Settings& settings
     return Error(
         ErrorCode::invalid_record,
         "the change lacks a large value that has not changed; set REPLICA IDENTITY FULL on the source table");
-  return change;
+  return std::optional(change);
 }
 
 std::string text_at(Datum object, std::string_view path) {

@@ -13,8 +13,8 @@ struct Change {
   bool is_event = false;                          ///< the record is a change event of Debezium
 };
 
-/// Only a change stream has its envelopes opened. Error: invalid_record.
-Result<Change> change_of(const connect::Record& record, const Settings& settings);
+/// Only a change stream has its envelopes opened. Nothing for a record that needs no action. Error: invalid_record.
+Result<std::optional<Change>> change_of(const connect::Record& record, const Settings& settings);
 
 /// The scalar at a path such as "source.table", as text. Empty if there is none.
 std::string text_at(connect::Datum object, std::string_view path);

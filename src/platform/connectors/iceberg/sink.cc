@@ -75,7 +75,9 @@ class Sink final : public connect::SinkTask {
   Status write(const connect::Record& record, int64_t now_ms) {
     if (record.value.value.is_null() && !settings_.upserts)
       return unwanted_tombstone(", or set iceberg.tables.upsert-mode-enabled=true");
-    TRY_ASSIGN(const Change change, change_of(record, settings_));
+    TRY_ASSIGN(const std::optional<Change> asked, change_of(record, settings_));
+    if (!asked) return {};
+    const Change& change = *asked;
     const std::span<const std::string_view> names = router_.tables_of(record, change);
     Status refusal;
     for (const std::string_view name : names) {

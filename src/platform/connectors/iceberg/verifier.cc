@@ -34,7 +34,9 @@ class TableVerifier final : public connect::SinkVerifier {
   Status start() { return environment_.catalog.connect(); }
 
   Status describe(const connect::Record& record, const connect::VisitRow& visit) override {
-    TRY_ASSIGN(const Change change, change_of(record, settings_));
+    TRY_ASSIGN(const std::optional<Change> asked, change_of(record, settings_));
+    if (!asked) return {};
+    const Change& change = *asked;
     for (const std::string_view name : router_.tables_of(record, change)) {
       TRY_ASSIGN(Compared* const compared, table_named(name, change));
       TRY(describe(*compared, change, visit));
