@@ -55,6 +55,9 @@ Status Change::read(const connect::Record& record, const SinkSettings& settings)
   if (kind == Kind::remove || kind == Kind::truncate) TRY(choose_removal(record, settings));
   if (kind == Kind::none) return {};
 
+  const bool is_captured = is_event || !connect::header_text(record, connect::kServerHeader).empty();
+  captured_row = is_captured && kind == Kind::write ? value.schema : nullptr;
+  topic = record.topic;
   TRY(connect::check_members_have_types(value));
   is_table_guessed = false;
   if (topic_.empty() || topic_ != record.topic) TRY(find_table(record, source, settings));
@@ -64,7 +67,7 @@ Status Change::read(const connect::Record& record, const SinkSettings& settings)
   type_sources.assign(key_count, connect::KeyTypes::Source::key);
   if (settings.key_mode == KeyMode::record_key)
     restore_key_types(record, event && kind == Kind::remove ? event->before : value, settings);
-  return kind == Kind::write ? add_values(record.topic, value, settings) : Status();
+  return kind == Kind::write ? add_values(value, settings) : Status();
 }
 
 Status Change::choose_removal(const connect::Record& record, const SinkSettings& settings) {
@@ -112,7 +115,6 @@ Status Change::find_table(const connect::Record& record, Datum source, const Sin
 }
 
 Status Change::name_table(const connect::Record& record, const Datum* source, const SinkSettings& settings) {
-  const std::string_view topic = record.topic;
   const auto mapped = settings.tables_of_topics.find(topic);
   std::string_view format =
       mapped == settings.tables_of_topics.end() ? settings.table_format : mapped->second;
@@ -153,9 +155,9 @@ Status Change::name_table(const connect::Record& record, const Datum* source, co
 Status Change::add_key(const connect::Record& record, Datum value, const SinkSettings& settings) {
   const std::vector<std::string>& names = settings.key_fields;
   if (settings.key_mode == KeyMode::kafka) {
-    const std::string& topic =
+    const std::string& origin =
         *origin_topics_.insert(record.origin.where->topic + record.origin.history->suffix("+")).first;
-    fields = {{names[0], {nullptr, serde::Value::string(topic)}},
+    fields = {{names[0], {nullptr, serde::Value::string(origin)}},
               {names[1], {nullptr, serde::Value::integer(record.origin.where->partition)}},
               {names[2], {nullptr, serde::Value::integer(record.origin.fetched->offset)}}};
   } else if (settings.key_mode == KeyMode::record_header) {
@@ -199,7 +201,7 @@ void Change::restore_key_types(const connect::Record& record, Datum row, const S
   }
 }
 
-Status Change::add_values(std::string_view topic, Datum value, const SinkSettings& settings) {
+Status Change::add_values(Datum value, const SinkSettings& settings) {
   const Members members(value);
   if (!members.is_object())
     return bad_record(

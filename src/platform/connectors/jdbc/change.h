@@ -26,6 +26,9 @@ struct Change {
   bool is_partial = false;
   bool is_event = false;          ///< the record is a change event of Debezium
   bool is_table_guessed = false;  ///< from the name of a tombstone's topic
+  /// The schema of the row, if that is a whole row of a captured table; otherwise null.
+  const serde::Schema* captured_row = nullptr;
+  std::string_view topic;
 
  private:
   Status choose_removal(const connect::Record& record, const SinkSettings& settings);
@@ -34,7 +37,7 @@ struct Change {
                     const SinkSettings& settings);
   Status add_key(const connect::Record& record, connect::Datum value, const SinkSettings& settings);
   void restore_key_types(const connect::Record& record, connect::Datum row, const SinkSettings& settings);
-  Status add_values(std::string_view topic, connect::Datum value, const SinkSettings& settings);
+  Status add_values(connect::Datum value, const SinkSettings& settings);
 
   connect::KeyTypes key_types_;
   std::set<std::string> origin_topics_;  // for keys of KeyMode::kafka, which outlive the next read()

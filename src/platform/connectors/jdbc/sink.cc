@@ -17,9 +17,9 @@ class JdbcSinkTask final : public connect::SinkTask {
       : settings_(std::move(settings)),
         connection_(std::move(connection)),
         context_(context),
-        tables_(settings_, *connection_, context.trace()),
+        tables_(settings_, *connection_, context),
         encoder_(settings_.login.zone),
-        offsets_(tables_.offsets_table(), *connection_, context),
+        offsets_(settings_.is_verifying ? database::TableName() : tables_.offsets_table(), *connection_, context),
         batch_(settings_.operation, *connection_, offsets_, context) {}
 
   Status put(std::span<const connect::Record> records) override {
@@ -118,7 +118,8 @@ class JdbcSinkTask final : public connect::SinkTask {
 
     const size_t count = change_.fields.size();
     auto* values = static_cast<database::Parameter*>(
-        static_cast<void*>(arena_.allocate(count * sizeof(database::Parameter)).data()));
+        static_cast<void*>(arena_.allocate(layout_->columns.size() * sizeof(database::Parameter)).data()));
+    std::uninitialized_value_construct(values + count, values + layout_->columns.size());
     for (size_t i = 0; i < count; ++i) {
       const database::Column& column = layout_->columns[i];
       const FieldType& type = layout_->fields[i].type;

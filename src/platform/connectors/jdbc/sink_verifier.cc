@@ -20,7 +20,7 @@ class JdbcSinkVerifier final : public connect::SinkVerifier {
         connection_(std::move(connection)),
         rounds_times_(rounds_times),
         context_(context),
-        tables_(settings_, *connection_, context.trace()),
+        tables_(settings_, *connection_, context),
         encoder_(settings_.login.zone) {}
 
   Status describe(const connect::Record& record, const connect::VisitRow& visit) override {
@@ -52,6 +52,8 @@ class JdbcSinkVerifier final : public connect::SinkVerifier {
           value.kind == database::Parameter::Kind::null ? database::Cell() : value.data,
           layout_->would_round(i, change_.fields[i].datum.value, value.data));
     }
+    for (size_t i = layout_->fields.size(); i < layout_->columns.size() && row_.kind == Kind::row; ++i)
+      row_.add(layout_->columns[i].name, std::nullopt);
     return visit(row_);
   }
 
@@ -83,7 +85,6 @@ class JdbcSinkVerifier final : public connect::SinkVerifier {
   Status repair(std::span<const connect::Record> records) override {
     SinkSettings settings = settings_;
     settings.operation = database::Operation::upsert;
-    settings.offsets_table = kNoOffsetsTable;  // the connector's own task keeps its claim
     TRY_ASSIGN(const auto task, make_sink_task(std::move(settings), context_));
     return task->put(records);
   }
@@ -183,6 +184,7 @@ Result<std::unique_ptr<connect::SinkVerifier>> make_sink_verifier(SinkSettings s
     return Error(ErrorCode::invalid_config,
                  "with insert.mode=update the table need not have the rows of the topic");
   settings.creates = settings.evolves = false;
+  settings.is_verifying = true;
   TRY_ASSIGN(auto connection, database::Connection::open(settings.login.address, context));
   bool rounds_times = true;
   if (settings.login.address.product == database::Product::mysql) {

@@ -133,10 +133,28 @@ Result<std::unique_ptr<Layout>> TargetTables::lay_out(const Change& change) {
   if (lacking != table.columns.end()) layout->lacking_column = lacking->name;
   layout->must_update = change.is_partial && settings_.operation == database::Operation::upsert &&
                         !layout->lacking_column.empty();
+  TRY(add_retired_columns(change, table, *layout));
   TRY(read_constraints(*layout, table));
   layout->rules = WriteRules::of(table.constraints, settings_.operation, layout->columns, layout->key_count,
                                  table.columns);
   return layout;
+}
+
+Status TargetTables::add_retired_columns(const Change& change, const Table& table, Layout& layout) {
+  if (change.captured_row == nullptr || settings_.operation == database::Operation::insert) return {};
+  // The row can have fields that the change leaves out, such as an unchanged large value.
+  std::set<const database::Column*> in_row;
+  for (const serde::Field& field : change.captured_row->non_null().fields)
+    in_row.insert(find_column(table.columns, field.name));
+  std::vector<database::Column> absent;
+  for (const database::Column& column : table.columns) {
+    if (column.nullable && !in_row.contains(&column) && find_column(layout.columns, column.name) == nullptr)
+      absent.push_back(column);
+  }
+  TRY_ASSIGN(const std::vector<database::Column> retired,
+             source_columns_.find_retired(change.topic, layout.table, layout.columns, absent));
+  layout.columns.insert(layout.columns.end(), retired.begin(), retired.end());
+  return {};
 }
 
 /// PostgreSQL's tables have no third part, so the topics `test.public.t` and `shop.public.t` would share one.

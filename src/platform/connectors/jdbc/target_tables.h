@@ -4,6 +4,7 @@
 #include "platform/connectors/jdbc/change.h"
 #include "platform/connectors/jdbc/comparable.h"
 #include "platform/connectors/jdbc/field_encoder.h"
+#include "platform/connectors/jdbc/source_columns.h"
 
 namespace millrace::connectors::jdbc {
 
@@ -54,14 +55,16 @@ struct Layout {
   bool must_update = false;
   WriteRules rules;
   std::vector<Field> fields;
-  std::vector<database::Column> columns;  ///< for each field
+  /// One for each field, and then those that get NULL because the source table no longer has them.
+  std::vector<database::Column> columns;
 };
 
 class TargetTables {
  public:
   /// The arguments must outlive the object.
-  TargetTables(const SinkSettings& settings, database::Connection& connection, const Trace& trace)
-      : settings_(settings), connection_(connection), trace_(trace) {}
+  TargetTables(const SinkSettings& settings, database::Connection& connection, const connect::Context& context)
+      : settings_(settings), connection_(connection), trace_(context.trace()),
+        source_columns_(offsets_table(), context.connector(), settings.is_verifying, connection) {}
 
   /// No transaction may be open. Null for a delete from a table that is still to be created. Errors: invalid_record
   /// (a column is missing), invalid_config (the table is), and those of the connection.
@@ -99,12 +102,14 @@ class TargetTables {
   Status check_has_one_name(const std::string& text, const database::TableName& table) const;
   Status describe(const database::TableName& name, Table& table);
   Status read_constraints(const Layout& layout, Table& table);
+  Status add_retired_columns(const Change& change, const Table& table, Layout& layout);
   Status extend(const Layout& layout, Table& table);
   Result<std::string> definition(const Layout& layout, size_t index, bool is_new_table) const;
 
   const SinkSettings& settings_;
   database::Connection& connection_;
   const Trace& trace_;
+  SourceColumns source_columns_;
   std::map<std::string, Table> tables_;  // by Change::table
   int64_t generation_ = 0;
   int64_t wall_ms_ = 0;
