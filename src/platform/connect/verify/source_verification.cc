@@ -128,6 +128,10 @@ class SourceVerifyRun final : public VerifyRun {
           fmt::format("Another connector writes to {}, so extra keys were not looked for.", topic));
     }
     next_.clear();
+    TRY_ASSIGN(compared_starts_, bounds_of(topics_, client::kEarliest));
+    // Rows of the other sources may have been lost.
+    std::erase_if(compared_starts_,
+                  [&](const auto& start) { return options_.shared_topics.contains(start.first.topic); });
     TRY(add_remaining_records(comparison, settled));
     take_notes(*verifier_);
     return {};

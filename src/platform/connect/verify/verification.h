@@ -36,6 +36,11 @@ struct VerifyResult {
   int64_t repaired = 0;                   ///< keys that were sent again
   std::set<std::string> notes{};
   bool is_incomplete = false;  ///< a note says what could not be compared
+
+  bool is_equal() const {
+    return counts.different == 0 && !is_incomplete && counts.expired == 0 && counts.without_key == 0 &&
+           (counts.equal > 0 || counts.changing == 0);
+  }
 };
 
 /// Error: invalid_argument, with the reason why this connector cannot be verified.

@@ -36,9 +36,7 @@ serde::Json json_of_difference(const Difference& difference, bool is_sink) {
 
 void add_result(const VerifyResult& result, const ConnectorConfig& config, serde::Json& report) {
   const ComparisonCounts& counts = result.counts;
-  const bool is_open = result.is_incomplete || counts.expired > 0 || counts.without_key > 0 ||
-                       (counts.equal == 0 && counts.changing > 0);
-  report["state"] = counts.different > 0 ? "DIFFERENT" : is_open ? "INCONCLUSIVE" : "EQUAL";
+  report["state"] = counts.different > 0 ? "DIFFERENT" : result.is_equal() ? "EQUAL" : "INCONCLUSIVE";
   report["keys"] = {
       {"equal", counts.equal},     {"different", counts.different},     {"changing", counts.changing},
       {"expired", counts.expired}, {"without_key", counts.without_key}, {"repaired", result.repaired}};

@@ -1,5 +1,7 @@
 #include "platform/connect/verify/verify_run.h"
 
+#include "platform/connect/verify/complete_topics.h"
+
 namespace millrace::connect {
 namespace {
 
@@ -46,6 +48,8 @@ Result<VerifyResult> VerifyRun::run() {
     TRY(repair());
     if (rounds > 0) result_.repaired = before;  // a further attempt for the same keys
   }
+  if (!config_.is_sink() && result_.is_equal())
+    TRY(CompleteTopics(context_.worker().offsets, session_).confirm(compared_starts_));
   result_.notes.erase("");
   return std::move(result_);
 }
@@ -142,13 +146,15 @@ Status VerifyRun::add_remaining_records(Comparison& comparison, const TopicOffse
 
 Status VerifyRun::note_expired_topics(Comparison& comparison) {
   TRY_ASSIGN(const TopicOffsets starts, bounds_of(topics_, client::kEarliest));
-  for (const auto& [where, start] : starts) {
-    if (start == 0) continue;
+  TRY_ASSIGN(const std::set<std::string> doubtful,
+             CompleteTopics(context_.worker().offsets, session_).find_doubtful(starts));
+  for (const std::string& topic : doubtful) {
     result_.is_incomplete = true;
     result_.notes.insert(fmt::format(
-        "Retention has deleted the first records of {}, so the copy may lack their rows.", where.topic));
-    comparison.set_expired(where.topic);
-    for (const std::string& table : tables_of_topics_[where.topic]) comparison.set_expired(table);
+        "Retention has deleted the first records of {}, so the copy may lack their rows. Verify its source first.",
+        topic));
+    comparison.set_expired(topic);
+    for (const std::string& table : tables_of_topics_[topic]) comparison.set_expired(table);
   }
   return {};
 }

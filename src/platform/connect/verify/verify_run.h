@@ -76,6 +76,7 @@ class VerifyRun {
   bool reads_committed_ = true;
   std::vector<std::string> topics_;
   TopicOffsets next_;  // how far the topics have been read
+  TopicOffsets compared_starts_;  // of a source's topics, before they were read
   VerifyProgress progress_;
   VerifyResult result_;
   std::map<TableAndKey, Difference> to_repair_;
