@@ -54,8 +54,8 @@ inline constexpr Option kSourceOptions[] = {
   {.name = "timestamp.delay.interval.ms", .type = OptionType::number, .default_value = "0",
    .doc = "A row is read only when its time is this old. For times from another clock than the database's."},
   {.name = "transaction.wait.max.ms", .type = OptionType::number, .default_value = "-1", .min = -1,
-   .doc = "How long an open transaction may hold back later rows. After that, its own rows can be missed. -1 is unlimited; "
-          "with 0, transactions are not looked at. If they cannot be seen, each is assumed to take this long."},
+   .doc = "How long an open transaction may hold back later rows. If it commits rows after that, the task fails. -1 is unlimited; "
+          "with 0, late rows are neither awaited nor looked for. If transactions cannot be seen, each is assumed to take this long."},
   {.name = "validate.non.null", .type = OptionType::flag, .default_value = "true",
    .doc = "Refuses a table whose incrementing column, or all of whose timestamp columns, allow NULL. Such rows are never read."},
   {.name = "poll.interval.ms", .type = OptionType::number, .default_value = "5000", .min = 1, .doc = "The pause between two polls of the tables."},

@@ -41,10 +41,6 @@ std::optional<serde::ParsedTime> time_in_cell(std::string_view text, bool with_d
   return serde::ParsedTime{serde::Time::of(*ms, 1000), true};
 }
 
-bool has_microseconds(serde::Time time) {
-  return time.nanos % 1'000'000 != 0;
-}
-
 bool has_date(const database::Column& column) {
   return column.type == SqlType::date || column.type == SqlType::timestamp;
 }
@@ -75,6 +71,11 @@ RowDecoder::RowDecoder(const std::string& name, std::vector<database::Column> co
 bool RowDecoder::is_fine(const database::Column& column) const {
   return exact_times_ && column.type >= SqlType::time && column.type <= SqlType::zoned_timestamp &&
          column.scale > 3 && !column.has_affinity;
+}
+
+/// Whether milliseconds cannot hold the time, and the user has not asked for them.
+bool RowDecoder::would_cut(serde::Time time) const {
+  return time.nanos % 1'000'000 != 0 && settings_->timestamp_granularity == "exact";
 }
 
 std::optional<Value> RowDecoder::fine_time_of(const database::Column& column, std::string_view text,
@@ -148,7 +149,8 @@ Result<connect::Datum> RowDecoder::decode(std::span<const database::Cell> row, s
               column.name, types_[i]->name.empty() ? type_name(types_[i]->type) : types_[i]->name,
               is_zero_date(column, *row[i]) ? ", or add zeroDateTimeBehavior=CONVERT_TO_NULL to the URL"
               : column.type >= SqlType::time && column.type <= SqlType::zoned_timestamp
-                  ? ". For digits beyond milliseconds, see timestamp.granularity"
+                  ? ". For digits beyond milliseconds, set timestamp.granularity: connect_logical cuts them off, and exact "
+                    "changes the type of a column that is declared with them"
                   : ""));
     }
   }
@@ -163,7 +165,7 @@ std::optional<Value> RowDecoder::value_of(const database::Column& column, const 
   if (column.type == SqlType::date || column.type == SqlType::time) {
     if (text.ends_with("infinity")) return Value::integer(text.starts_with('-') ? INT32_MIN : INT32_MAX);
     const std::optional<serde::ParsedTime> parsed = time_in_cell(text, column.type == SqlType::date);
-    if (!parsed || (exact_times_ && has_microseconds(parsed->time))) return std::nullopt;
+    if (!parsed || would_cut(parsed->time)) return std::nullopt;
     const int64_t number =
         column.type == SqlType::date ? parsed->time.days() : parsed->time.count(1000).value_or(INT64_MAX);
     return in_range(Type::int32, number) ? std::optional(Value::integer(number)) : std::nullopt;
@@ -201,7 +203,7 @@ std::optional<Value> RowDecoder::timestamp_of(const serde::Schema& schema, std::
   if (is_logical && text.ends_with("infinity"))
     return Value::integer(text.starts_with('-') ? database::kMinusInfinityMs : database::kInfinityMs);
   const std::optional<serde::ParsedTime> parsed = time_in_cell(text, true);
-  if (!parsed || (exact_times_ && has_microseconds(parsed->time))) return std::nullopt;
+  if (!parsed || would_cut(parsed->time)) return std::nullopt;
   const serde::Zone& zone = settings_->login.zone;
   const serde::Time utc = parsed->is_utc ? parsed->time : zone.to_utc(parsed->time);
   if (is_logical) return integer_or_nothing(utc.count(1000));

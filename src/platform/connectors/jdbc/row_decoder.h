@@ -22,6 +22,7 @@ class RowDecoder {
                                            serde::Arena& arena) const;
 
   bool is_fine(const database::Column& column) const;
+  bool would_cut(serde::Time time) const;
   std::optional<serde::Value> fine_time_of(const database::Column& column, std::string_view text,
                                            serde::Arena& arena) const;
 

@@ -117,6 +117,7 @@ class JdbcSourceTask final : public connect::SourceTask {
 
   Status begin_round() {
     if (steady_ms() >= next_search_ms_) TRY(find_tables());
+    counts_in_this_round_ = steady_ms() >= next_count_ms_;
     for (auto& [name, reader] : readers_) {
       context_.set_activity("querying " + reader.title());
       TRY(about(reader, reader.check_history()));
@@ -199,7 +200,19 @@ class JdbcSourceTask final : public connect::SourceTask {
     if (is_reading_) {
       TRY_ASSIGN(is_reading_, reader.read(batch));
     }
-    if (!is_reading_) due_.pop_front();
+    if (is_reading_) return {};
+    due_.pop_front();
+    return check_late_rows(reader);
+  }
+
+  /// Counting takes at most a twentieth of the time, because a table can be large or lack an index.
+  Status check_late_rows(TableReader& reader) {
+    constexpr int64_t kPauseFactor = 20;
+    if (settings_.transaction_wait_ms_max == 0 || !counts_in_this_round_) return {};
+    const int64_t began_ms = steady_ms();
+    TRY(reader.check_late_rows());
+    const int64_t now_ms = steady_ms();
+    next_count_ms_ = std::max(next_count_ms_, now_ms) + kPauseFactor * (now_ms - began_ms);
     return {};
   }
 
@@ -234,6 +247,8 @@ class JdbcSourceTask final : public connect::SourceTask {
   std::map<std::string, TableReader> readers_;
   int64_t next_search_ms_ = 0;
   int64_t next_round_ms_ = 0;
+  int64_t next_count_ms_ = 0;
+  bool counts_in_this_round_ = false;
 
   std::deque<TableReader*> due_;  // the rest of this round
   bool is_reading_ = false;       // the connection streams the rows of the first

@@ -250,6 +250,48 @@ Status TableReader::check_last_rows(int64_t server_start, connect::SourceBatch& 
   return {};
 }
 
+std::optional<TableReader::Range> TableReader::recent_range() const {
+  constexpr int64_t kRecentSeconds = 3600, kRecentNumbers = 100'000;
+  if (settings_.by_time) {
+    if (!position_.time) return std::nullopt;
+    const serde::Time start{position_.time->seconds - kRecentSeconds, 0};
+    const std::string last = connection_.timestamp_literal(*position_.time, is_zoned_);
+    std::string sql =
+        fmt::format("{0} > {1} AND {0} <= {2}", time_expression_, connection_.timestamp_literal(start, is_zoned_), last);
+    if (settings_.by_number && position_.number)
+      sql += fmt::format(" AND ({} < {} OR {} <= {})", time_expression_, last, number_column_, *position_.number);
+    return Range{std::move(sql), offset_of({.time = start, .exact_times = position_.exact_times})};
+  }
+  if (!position_.number || position_.number == settings_.initial_number) return std::nullopt;
+  const int64_t start = std::max(*position_.number, INT64_MIN + kRecentNumbers + 1) - kRecentNumbers;
+  return Range{fmt::format("{0} > {1} AND {0} <= {2}", number_column_, start, *position_.number),
+               offset_of({.number = start, .exact_times = position_.exact_times})};
+}
+
+Result<int64_t> TableReader::count_rows(const Range& range) {
+  TRY_ASSIGN(const database::Rows rows,
+             connection_.query(fmt::format("SELECT COUNT(*) FROM {} WHERE {}", source_, range.condition), 1));
+  return rows.empty() ? 0 : parse_integer(rows[0][0], 0).value_or(0);
+}
+
+Status TableReader::check_late_rows() {
+  std::optional<Range> present = recent_range();
+  if (!present) return {};
+  // The new range is counted first, so that a row which arrives between the two statements is in the second count.
+  TRY_ASSIGN(present->rows, count_rows(*present));
+  const std::optional<Range> earlier = std::exchange(counted_, present);
+  if (!earlier) return {};
+  TRY_ASSIGN(const int64_t rows,
+             earlier->condition == present->condition ? Result<int64_t>(present->rows) : count_rows(*earlier));
+  if (rows <= earlier->rows) return {};
+  return Error(ErrorCode::offset_out_of_range,
+               fmt::format("a row has appeared before the offset, where no poll would read it. {}, or use change data "
+                           "capture. Then set the offset to {}, which also repeats the rows after it",
+                           settings_.by_time ? "If the application sets the times, raise timestamp.delay.interval.ms"
+                                             : "Let the database give out the numbers, from a sequence without CACHE",
+                           earlier->start));
+}
+
 Result<std::vector<std::string>> TableReader::key_columns() {
   if (!number_name_.empty()) return std::vector{number_name_};
   if (table_.name.empty()) return std::vector<std::string>();
@@ -417,10 +459,13 @@ Result<bool> TableReader::read(connect::SourceBatch& batch) {
   return has_row;
 }
 
+std::string TableReader::offset_of(Position position) const {
+  if (position.time && !is_zoned_) position.time = settings_.login.zone.to_utc(*position.time);
+  return position.json();
+}
+
 void TableReader::add_offset(connect::SourceBatch& batch) {
-  Position stored = position_;
-  if (stored.time && !is_zoned_) stored.time = settings_.login.zone.to_utc(*stored.time);
-  if (std::string offset = stored.json(); offset != stored_offset_) {
+  if (std::string offset = offset_of(position_); offset != stored_offset_) {
     stored_offset_ = offset;
     std::erase_if(batch.offsets,
                   [&](const connect::SourceOffset& added) { return added.partition == partition_; });

@@ -42,6 +42,10 @@ class TableReader {
   /// directly before start(). `server_start` is Connection::start_time(). Error: offset_out_of_range if they differ.
   Status check_last_rows(int64_t server_start, connect::SourceBatch& batch);
 
+  /// Counts the rows shortly before the position, and compares that with the last call. The horizon covers only numbers
+  /// and times that the database gives out in order. Error: offset_out_of_range if a row has appeared among them.
+  Status check_late_rows();
+
   /// In the incrementing mode, notes the highest number that is visible.
   Status mark();
   /// `clock` was read after mark(). False if there is nothing to read.
@@ -70,6 +74,17 @@ class TableReader {
     int64_t time_ms = 0;
   };
 
+  /// The rows between two positions.
+  struct Range {
+    std::string condition;
+    std::string start;  // as an offset
+    int64_t rows = 0;
+  };
+
+  /// Nothing if no row has been read.
+  std::optional<Range> recent_range() const;
+  Result<int64_t> count_rows(const Range& range);
+  std::string offset_of(Position position) const;
   Result<std::string> find_number_column(std::span<const database::Column> columns);
   Result<std::string> find_time_expression(std::span<const database::Column> columns) const;
   Result<database::Column> named_column(std::span<const database::Column> columns, std::string_view key,
@@ -107,6 +122,7 @@ class TableReader {
   std::optional<Mark> pending_;      // the oldest mark that the horizon has not passed
   std::optional<int64_t> complete_;  // no row up to this number can still appear
   int64_t lag_ = 0;
+  std::optional<Range> counted_;  // at the last check_late_rows()
   std::optional<RowDecoder> decoder_;
   RowHasher hasher_;
   std::vector<std::string> floats_;    // the names of the columns that are selected twice
