@@ -14,16 +14,19 @@ TlsMode tls_mode_for(const Address& address, const Host& host) {
   const bool is_loopback =
       name == "localhost" || name == "::1" ||
       (name.starts_with("127.") && name.find_first_not_of("0123456789.") == std::string::npos);
-  return address.tls == TlsMode::prefer && !is_loopback ? TlsMode::require : address.tls;
+  return address.tls == TlsMode::prefer && !is_loopback ? TlsMode::verify_full : address.tls;
 }
 
 Status with_tls_hint(const Address& address, const Host& host, Status login) {
   if (login.ok() || tls_mode_for(address, host) == address.tls) return login;
   // The libraries have no code for it. After a wrong password, the hint would talk the user out of TLS.
-  if (!login.error().message.contains("SSL") && !login.error().message.contains("TLS")) return login;
+  if (!login.error().message.contains("SSL") && !login.error().message.contains("TLS") &&
+      !login.error().message.contains("certificate"))
+    return login;
   return Error(login.code(),
                login.error().message +
-                   " (TLS is required beyond loopback; if the server has none, set the SSL mode to disable)");
+                   " (TLS is required beyond loopback, with a certificate for the host's name. Name the file of its "
+                   "authority, or set the SSL mode to require to accept any certificate, or to disable)");
 }
 
 Error error_of_state(std::string_view state, std::string_view message) {

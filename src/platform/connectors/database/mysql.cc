@@ -142,7 +142,7 @@ class Mysql final : public Connection {
       return Error(ErrorCode::invalid_config, loaded.error().message);
     connection_ = my_.init(nullptr);
     if (connection_ == nullptr) return connect::unavailable("out of memory");
-    TRY(set_options(address));
+    TRY(set_options(address, host));
     MYSQL* connected = nullptr;
     TRY(complete(my_.real_connect_start(&connected, connection_, host.name.c_str(), address.user.c_str(),
                                         address.password.c_str(),
@@ -450,7 +450,7 @@ class Mysql final : public Connection {
  private:
   static constexpr size_t kStatementBytes = 512 << 10;
 
-  Status set_options(const Address& address) {
+  Status set_options(const Address& address, const Host& host) {
     const unsigned tcp = MYSQL_PROTOCOL_TCP, off = 0;
     const my_bool on = 1;
     const size_t stack_bytes = 1 << 20;
@@ -471,7 +471,7 @@ class Mysql final : public Connection {
       if (!address.key_file.empty()) set(MYSQL_OPT_SSL_KEY, address.key_file.c_str());
       set(MARIADB_OPT_TLS_PASSPHRASE, address.key_password.c_str());
     }
-    const my_bool verifies = address.tls >= TlsMode::verify_ca ? 1 : 0;
+    const my_bool verifies = tls_mode_for(address, host) >= TlsMode::verify_ca ? 1 : 0;
     set(MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &verifies);
     if (verifies != 0)
       set(MYSQL_OPT_SSL_CA, address.ca_file.empty() ? kSystemAuthorities : address.ca_file.c_str());

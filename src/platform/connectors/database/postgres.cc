@@ -110,7 +110,7 @@ class Postgres final : public ReplicationSession {
                      {"application_name", address.only_reads ? kReaderName : "millrace"},
                      {"gssencmode", "disable"},
                      {"sslmode", kModes[static_cast<size_t>(tls_mode_for(address, host))]},
-                     {"sslrootcert", address.ca_file.empty() && address.tls >= TlsMode::verify_ca
+                     {"sslrootcert", address.ca_file.empty() && tls_mode_for(address, host) >= TlsMode::verify_ca
                                          ? kSystemAuthorities
                                          : or_none(address.ca_file)},
                      {"sslcert", or_none(address.certificate_file)},

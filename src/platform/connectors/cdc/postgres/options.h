@@ -11,7 +11,7 @@ inline constexpr Option kOwnOptions[] = {
   {.name = "database.port", .type = OptionType::number, .default_value = "5432", .min = 1, .max = 65535, .doc = "The server's port."},
   {.name = "database.dbname", .required = true, .doc = "The database whose changes are captured."},
   {.name = "database.sslmode", .type = OptionType::choice, .default_value = "prefer", .allowed = "disable,allow,prefer,require,verify-ca,verify-full",
-   .doc = "As libpq's `sslmode`; `allow` acts as `prefer`. Only `verify-full` checks both the certificate and the host's name."},
+   .doc = "As libpq's `sslmode`, but beyond loopback `allow` and `prefer` act as `verify-full`."},
   {.name = "database.sslrootcert", .doc = "A PEM file with the authorities of the server's certificate. By default those of the system."},
   {.name = "database.sslcert", .doc = "A PEM file with the client's certificate."},
   {.name = "database.sslkey", .doc = "A file with the client's key, as PEM or DER."},
