@@ -241,6 +241,20 @@ Result<std::string> RowFormat::row_of(const connect::Record& record, int64_t wal
   return std::move(writer.out) + '}';
 }
 
+ColumnDoubts doubts_of(const Json& columns) {
+  ColumnDoubts all{.ignores_case = true};
+  for (const Json& each : columns) {
+    const Json* inner = serde::find_member(each, "fields");
+    ColumnDoubts own = inner != nullptr ? doubts_of(*inner) : ColumnDoubts();
+    own.name = folded_name(each);
+    const std::string type = serde::text_member(each, "type");
+    if (type.starts_with("TIME") || type.starts_with("DATE")) own.kind = ColumnDoubts::Kind::time;
+    if (type.ends_with("NUMERIC") || type.starts_with("FLOAT")) own.kind = ColumnDoubts::Kind::fraction;
+    all.add(std::move(own));
+  }
+  return all;
+}
+
 std::string widen(Json& columns, const Json& wanted, bool relaxes) {
   const auto is_required = [](const Json& each) { return serde::string_member(each, "mode") == "REQUIRED"; };
   if (!columns.is_array()) columns = Json::array();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "platform/connect/api/record.h"
+#include "platform/connectors/column_doubts.h"
 #include "platform/serde/json/document.h"
 
 namespace millrace::connectors::bigquery {
@@ -20,6 +21,9 @@ struct RowFormat {
   Result<serde::Json> columns_of(const connect::Record& record) const;
   Result<std::string> row_of(const connect::Record& record, int64_t wall_ms) const;
 };
+
+/// For an array of TableFieldSchema.
+ColumnDoubts doubts_of(const serde::Json& columns);
 
 /// Adds to a table's `columns` those that only `wanted` has, and returns the name of one; empty if there is none. With
 /// `relaxes`, a column stays REQUIRED only if it is so in `wanted`. Types never change. Names are compared in any case.

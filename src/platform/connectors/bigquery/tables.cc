@@ -49,8 +49,17 @@ Result<Tables> Tables::of(const service::Options& options) {
 
 Result<std::string> Tables::prepare(HttpCaller& project, const connect::Record& record) {
   std::tuple key{std::string(record.topic), record.key.schema, record.value.schema};
-  if (const auto found = prepared_.find(key); found != prepared_.end()) return found->second;
+  auto found = prepared_.find(key);
+  if (found == prepared_.end()) {
+    TRY_ASSIGN(Prepared prepared, look_at_table(project, record));
+    if (prepared_.size() == kPreparedMax) prepared_.clear();
+    found = prepared_.emplace(std::move(key), std::move(prepared)).first;
+  }
+  TRY(found->second.doubts.check(record.value));
+  return found->second.path;
+}
 
+Result<Tables::Prepared> Tables::look_at_table(HttpCaller& project, const connect::Record& record) const {
   const auto mapped = names_.find(record.topic);
   std::string_view name = mapped != names_.end() ? mapped->second : record.topic;
   const std::string dataset(name.contains(':') ? take_until(name, ':') : dataset_);
@@ -66,12 +75,13 @@ Result<std::string> Tables::prepare(HttpCaller& project, const connect::Record& 
   TRY_ASSIGN(const http::Response response, project.send({.url = path}));
   if (response.status == 404) {
     TRY(create(project, dataset, table, wanted));
-  } else {
-    TRY_ASSIGN(const serde::Json existing, answer_of(response, path));
-    if (!wanted.is_null()) TRY(update(project, path, existing, wanted));
+    return Prepared{path, {}};
   }
-  if (prepared_.size() == kPreparedMax) prepared_.clear();
-  return prepared_[std::move(key)] = path;
+  TRY_ASSIGN(const serde::Json existing, answer_of(response, path));
+  if (!wanted.is_null()) TRY(update(project, path, existing, wanted));
+  const serde::Json* schema = serde::find_member(existing, "schema");
+  const serde::Json* columns = schema != nullptr ? serde::find_member(*schema, "fields") : nullptr;
+  return Prepared{path, columns != nullptr ? doubts_of(*columns) : ColumnDoubts()};
 }
 
 Status Tables::create(HttpCaller& project, const std::string& dataset, const std::string& table,

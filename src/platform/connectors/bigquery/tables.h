@@ -13,7 +13,7 @@ class Tables {
 
   /// Makes sure that the record's table exists and, if the value has a schema, has a column for each field. Returns its
   /// path, "DATASET/tables/TABLE". Sends requests only for a new topic or schema. Errors: invalid_record (BigQuery has no
-  /// such type), wrong_setting() (a change is not allowed), and those of answer_of().
+  /// such type, or would guess what a value means), wrong_setting() (a change is not allowed), and those of answer_of().
   Result<std::string> prepare(HttpCaller& project, const connect::Record& record);
 
   const RowFormat& format() const { return format_; }
@@ -22,6 +22,12 @@ class Tables {
  private:
   static constexpr size_t kPreparedMax = 10'000;
 
+  struct Prepared {
+    std::string path;
+    ColumnDoubts doubts;
+  };
+
+  Result<Prepared> look_at_table(HttpCaller& project, const connect::Record& record) const;
   Status create(HttpCaller& project, const std::string& dataset, const std::string& table,
                 const serde::Json& columns) const;
   Status update(HttpCaller& project, const std::string& path, const serde::Json& table,
@@ -32,8 +38,8 @@ class Tables {
   std::string layout_;  // members of a new table, as JSON; each is followed by a comma
   std::map<std::string, std::string, std::less<>> names_;
   bool sanitizes_ = false, creates_ = false, adds_ = false, relaxes_ = false;
-  /// The paths, by the topic and the schemas of key and value.
-  std::map<std::tuple<std::string, const serde::Schema*, const serde::Schema*>, std::string> prepared_;
+  /// By the topic and the schemas of key and value.
+  std::map<std::tuple<std::string, const serde::Schema*, const serde::Schema*>, Prepared> prepared_;
 };
 
 }  // namespace millrace::connectors::bigquery

@@ -183,7 +183,9 @@ millrace::connect::ConnectorPlugin millrace::connectors::datagen_source() {
                .ignored = "generate.timeout",
                .guarantee = "at least once",
                .tried = "needs no other system",
-               .example = "kafka.topic=ratings\nquickstart=ratings\nmax.interval=100\n"},
+               .example = "kafka.topic=ratings\nquickstart=ratings\nmax.interval=100\n"
+                          "key.converter=StringConverter\nvalue.converter=JsonConverter\n"
+                          "value.converter.schemas.enable=false\n"},
       .make_source = [](const service::Options& options,
                         connect::SourceContext& context) -> Result<std::unique_ptr<connect::SourceTask>> {
         auto source = std::make_unique<DatagenSource>(options, context);

@@ -230,6 +230,24 @@ std::string missing_mapping(const Schema& schema, const Json& mapping, bool comp
   return missing.is_null() ? "" : serde::dump_json(missing);
 }
 
+ColumnDoubts doubts_of(const Json& mapping) {
+  ColumnDoubts own;
+  const std::string type = serde::text_member(mapping, "type");
+  // A format that the user has given says what a number means.
+  if (type.starts_with("date") && !mapping.contains("format")) own.kind = ColumnDoubts::Kind::milliseconds;
+  if (type == "double" || type.ends_with("float")) own.kind = ColumnDoubts::Kind::fraction;
+  if (type.ends_with("long") || type == "integer" || type == "short" || type == "byte")
+    own.kind = ColumnDoubts::Kind::integer;
+  if (const Json* properties = serde::find_member(mapping, "properties")) {
+    for (const auto& property : properties->items()) {
+      ColumnDoubts member = doubts_of(property.value());
+      member.name = property.key();
+      own.add(std::move(member));
+    }
+  }
+  return own;
+}
+
 Status append_document(connect::Datum datum, const TimeForms& forms, bool compact_maps, std::string& out) {
   if (datum.schema == nullptr) return serde::append_json(datum.value, out);
   return DocumentWriter{compact_maps, out}.write(*datum.schema, datum.value, forms, 0);

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "platform/connect/api/record.h"
+#include "platform/connectors/column_doubts.h"
 #include "platform/serde/json/document.h"
 
 namespace millrace::connectors::elasticsearch {
@@ -22,6 +23,9 @@ struct TimeForms {
 /// The body of a request that adds the fields of `schema` that `mapping` lacks. Empty if there are none, or if the index
 /// has rules of its own for new fields.
 std::string missing_mapping(const serde::Schema& schema, const serde::Json& mapping, bool compact_maps);
+
+/// For the member `mappings` of an index.
+ColumnDoubts doubts_of(const serde::Json& mapping);
 
 /// Appends the datum as JSON on one line. Error: invalid_record.
 Status append_document(connect::Datum datum, const TimeForms& forms, bool compact_maps, std::string& out);

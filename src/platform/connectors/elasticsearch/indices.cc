@@ -42,7 +42,7 @@ std::string Indices::name_of(std::string_view topic) const {
   return name.starts_with('-') || name.starts_with('_') ? name.substr(1) : name;
 }
 
-Result<serde::Json> Indices::mapping_of(Cluster& cluster, const std::string& name) const {
+Result<serde::Json> Indices::mapping_of(Cluster& cluster, const std::string& name, bool adds_fields) const {
   // In a path, these would mean several indices.
   if (name.empty() || name == "_all" || name.find_first_of("*,") != std::string::npos)
     return Error(ErrorCode::invalid_request,
@@ -50,7 +50,9 @@ Result<serde::Json> Indices::mapping_of(Cluster& cluster, const std::string& nam
   const std::string path = "/" + http::percent_encode(name);
   TRY_ASSIGN(http::Response response, cluster.send("GET", path + "/_mapping"));
   if (response.status == 404 && !must_exist_) {
-    TRY_ASSIGN(response, cluster.send("PUT", streams_ ? "/_data_stream" + path : path));
+    // The server maps a field by its first value. After a 3, it would index 3.5 as 3 unless it is told to reject that.
+    const char* settings = streams_ || adds_fields ? "" : R"({"settings":{"index.mapping.coerce":false}})";
+    TRY_ASSIGN(response, cluster.send("PUT", streams_ ? "/_data_stream" + path : path, settings));
     if (const Refusal refusal = Refusal::of(response);
         response.status != 200 && refusal.type != "resource_already_exists_exception")
       return refusal.to_error("cannot create " + name);
@@ -71,12 +73,12 @@ Result<serde::Json> Indices::mapping_of(Cluster& cluster, const std::string& nam
   return mapping;
 }
 
-Result<const TimeForms*> Indices::prepare(Cluster& cluster, const std::string& name,
+Result<const Indices::Prepared*> Indices::prepare(Cluster& cluster, const std::string& name,
                                           const serde::Schema* schema, bool add_fields) {
   constexpr size_t kPreparedMax = 1000;
   if (const auto found = prepared_.find({schema, name}); found != prepared_.end()) return &found->second;
   add_fields = add_fields && schema != nullptr;
-  Result<serde::Json> mapping = mapping_of(cluster, name);
+  Result<serde::Json> mapping = mapping_of(cluster, name, add_fields);
   // A user who may only write can still write.
   if (mapping.code() == ErrorCode::permission_denied && !add_fields && !streams_ && !must_exist_)
     mapping = serde::Json::object();
@@ -92,7 +94,7 @@ Result<const TimeForms*> Indices::prepare(Cluster& cluster, const std::string& n
   }
   if (prepared_.size() >= kPreparedMax) prepared_.clear();
   return &(prepared_[{schema, name}] =
-               schema != nullptr ? TimeForms::of(*schema, *mapping, compact_maps_) : TimeForms{});
+               {schema != nullptr ? TimeForms::of(*schema, *mapping, compact_maps_) : TimeForms{}, doubts_of(*mapping)});
 }
 
 }  // namespace millrace::connectors::elasticsearch

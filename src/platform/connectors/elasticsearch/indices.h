@@ -10,6 +10,11 @@ namespace millrace::connectors::elasticsearch {
 
 class Indices {
  public:
+  struct Prepared {
+    TimeForms forms;
+    ColumnDoubts doubts;
+  };
+
   /// Error: wrong_setting().
   static Result<Indices> of(const service::Options& options);
 
@@ -17,18 +22,18 @@ class Indices {
   std::string name_of(std::string_view topic) const;
   /// Creates the index, and with `add_fields` the fields of `schema` that it lacks. Sends requests only for a pair of
   /// name and schema that is new. The result is valid until the next call.
-  Result<const TimeForms*> prepare(Cluster& cluster, const std::string& name, const serde::Schema* schema,
+  Result<const Prepared*> prepare(Cluster& cluster, const std::string& name, const serde::Schema* schema,
                                    bool add_fields);
 
  private:
-  Result<serde::Json> mapping_of(Cluster& cluster, const std::string& name) const;
+  Result<serde::Json> mapping_of(Cluster& cluster, const std::string& name, bool adds_fields) const;
 
   std::map<std::string, std::string, std::less<>> names_;  // by topic
   std::string stream_pattern_;
   bool streams_ = false;
   bool must_exist_ = false;
   bool compact_maps_ = true;
-  std::map<std::pair<const serde::Schema*, std::string>, TimeForms> prepared_;
+  std::map<std::pair<const serde::Schema*, std::string>, Prepared> prepared_;
 };
 
 }  // namespace millrace::connectors::elasticsearch

@@ -204,10 +204,11 @@ class Sink final : public connect::SinkTask {
     }
     const bool add_fields =
         !rules_.ignore_schemas && std::ranges::count(rules_.topics_without_schemas, record.topic) == 0;
-    TRY_ASSIGN(const TimeForms* forms, indices_.prepare(*cluster_, index, value.schema, add_fields));
+    TRY_ASSIGN(const Indices::Prepared* prepared, indices_.prepare(*cluster_, index, value.schema, add_fields));
+    TRY(prepared->doubts.check(value));
     if (rules_.upsert) out += "{\"doc_as_upsert\":true,\"doc\":";
     const size_t start = out.size();
-    TRY(append_document(value, *forms, rules_.compact_maps, out));
+    TRY(append_document(value, prepared->forms, rules_.compact_maps, out));
     if (out[start] != '{')
       return invalid("the value is a map that becomes an array, but a document is an object");
     if (indices_.are_data_streams() && !member_of(value, "@timestamp")) {
