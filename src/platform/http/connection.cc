@@ -76,7 +76,7 @@ void Connection::on_drained() {
 
 void Connection::on_closed(const Status& why) {
   // After our own orderly close, the kernel goes on sending.
-  if (!closing_ || dropped_ || !why.ok()) {
+  if (!closing_ || lingering_ || dropped_ || !why.ok()) {
     const Delivery if_acknowledged = why.ok() ? Delivery::assumed : Delivery::doubtful;
     report_delivery(stream_->unacknowledged_bytes() > 0 ? Delivery::missing : if_acknowledged);
   }
@@ -94,7 +94,8 @@ void Connection::check_delivery_after(int64_t delay_ms) {
     delivery_timer_ = 0;
     const bool is_missing = stream_->unacknowledged_bytes() > 0;
     report_delivery(is_missing ? Delivery::missing : Delivery::assumed);
-    if (is_missing) check_delivery_after(kDeliveryStepMs);
+    if (is_missing) return check_delivery_after(kDeliveryStepMs);
+    if (lingering_) close(true);
   });
 }
 
@@ -137,8 +138,15 @@ void Connection::drain() {
   framing_->drain();
 }
 
+void Connection::close_after_response() {
+  if (watched_.empty()) return close(true);
+  closing_ = lingering_ = true;
+  if (delivery_timer_ == 0) check_delivery_after(kAcknowledgementMs);
+}
+
 void Connection::close(bool flush) {
   closing_ = true;
+  lingering_ = false;
   dropped_ |= !flush;
   stream_->close(flush);
   count_unsent();

@@ -41,6 +41,9 @@ class Connection final : private io::StreamHandler {
   /// The connection is closed unless a call starts within Limits::request_ms.
   void expect_request();
   void watch_delivery(DeliveryReport report);
+  /// As close(true). If the response is watched, it first waits until the client has closed, or has got the bytes and had
+  /// a moment to reset the connection.
+  void close_after_response();
 
  private:
   size_t on_bytes(MutableByteView bytes) override;
@@ -65,6 +68,7 @@ class Connection final : private io::StreamHandler {
   std::vector<DeliveryReport> watched_;  // of the responses since the last request
   io::TimerId delivery_timer_ = 0;
   bool closing_ = false;
+  bool lingering_ = false;  // see close_after_response()
   bool dropped_ = false;  // closed without a flush
 };
 

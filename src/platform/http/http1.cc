@@ -222,7 +222,7 @@ class Http1 final : public Framing {
     if (next_ != Next::request_line) {
       connection_.expect_request();  // limits the time for the rest of the body
     } else if (!keep_alive_) {
-      return connection_.close(true);
+      return connection_.close_after_response();
     }
     resume();
   }
