@@ -37,14 +37,14 @@ Result<ChangesByTopic> inherited_changes(Session& session, const client::ConfigC
 
 }  // namespace
 
-Status DeletionConsent::check(std::string_view topic, std::string_view what) const {
-  if (!destroys_service_state) TRY(client::check_not_service_topic(topic));
+Status DeletionConsent::check(Session& session, const std::string& topic, std::string_view what) const {
+  if (!destroys_service_state && !topic.empty()) TRY(client::check_not_service_topic(session, topic));
   return confirm(yes, what);
 }
 
 Status DeletionConsent::check_settings(Session& session, const client::ConfigResource& resource,
                                        const client::ConfigChanges& changes, bool dry_run) const {
-  if (!resource.group.empty() || (!dry_run && check(resource.topic, "").ok())) return {};
+  if (!resource.group.empty() || (!dry_run && check(session, resource.topic, "").ok())) return {};
   ChangesByTopic by_topic{{resource.topic, changes}};
   if (resource.topic.empty()) {
     TRY_ASSIGN(by_topic, inherited_changes(session, changes));
@@ -56,7 +56,7 @@ Status DeletionConsent::check_settings(Session& session, const client::ConfigRes
     std::string effect = deleted.ok() ? "this deletes up to " + counted(*deleted, "record")
                                       : "this may delete records, which cannot be counted now";
     if (resource.topic.empty()) effect = fmt::format("in the topic {}, {}", topic, effect);
-    if (!dry_run) return check(topic, effect);
+    if (!dry_run) return check(session, topic, effect);
     complain(effect);
   }
   return {};

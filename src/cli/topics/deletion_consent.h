@@ -11,7 +11,7 @@ struct DeletionConsent {
   bool destroys_service_state = false;
 
   /// `what` completes the message if --yes is missing. Errors: invalid_argument, policy_violation.
-  Status check(std::string_view topic, std::string_view what) const;
+  Status check(Session& session, const std::string& topic, std::string_view what) const;
   /// Checks a change of a topic's settings, or of the brokers' defaults for them. A dry run only says how many records
   /// it would delete. Errors: as check().
   Status check_settings(Session& session, const client::ConfigResource& resource,

@@ -221,8 +221,8 @@ Status execute(const TopicAlter& options, const CommandContext& context) {
 }
 
 Result<ExitCode> execute(const TopicDelete& options, const CommandContext& context) {
-  for (const std::string& name : options.names) TRY(options.consent.check(name, "deleting topics"));
   TRY_ASSIGN(const auto session, Session::open(context.connection));
+  for (const std::string& name : options.names) TRY(options.consent.check(*session, name, "deleting topics"));
   TRY_ASSIGN(const auto results, client::delete_topics(*session, options.names));
   ExitCode exit_code = ExitCode::ok;
   Table table({{"topic", "TOPIC"}, {"deleted", "DELETED"}});
@@ -245,8 +245,8 @@ Status execute(const TopicAddPartitions& options, const CommandContext& context)
 }
 
 Result<ExitCode> execute(const TopicDeleteRecords& options, const CommandContext& context) {
-  TRY(options.consent.check(options.name, "deleting records"));
   TRY_ASSIGN(const auto session, Session::open(context.connection));
+  TRY(options.consent.check(*session, options.name, "deleting records"));
   TRY_ASSIGN(const auto before, parse_offset_spec(options.before, session->wall_ms()));
   if (before.kind == OffsetSpec::Kind::beginning || before.kind == OffsetSpec::Kind::before_end) {
     return Error(ErrorCode::invalid_argument, "--before must be an offset, @TIME or \"end\"");

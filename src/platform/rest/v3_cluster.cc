@@ -158,7 +158,7 @@ Answer add_partitions(const ProxyCall& call) {
 
 Answer remove_topic(const ProxyCall& call) {
   TRY_ASSIGN(const client::TopicInfo topic, call.topic());
-  TRY(client::check_not_service_topic(topic.name));
+  TRY(client::check_not_service_topic(call.session(), topic.name));
   TRY(client::delete_topic(call.session(), topic.name));
   return no_content();
 }

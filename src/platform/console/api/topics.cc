@@ -133,7 +133,7 @@ Answer add_partitions(const Call& call) {
 
 /// The body's `before` has a partition and an offset for each trim, so records that came after the preview stay.
 Answer trim_topic(const Call& call) {
-  TRY(client::check_not_service_topic(call.name()));
+  TRY(client::check_not_service_topic(call.session(), call.name()));
   TRY_ASSIGN(const client::TopicInfo topic, call.topic());
   std::map<int32_t, int64_t> offsets;
   for (const Json& row : member(call.body, "before")) {
@@ -161,7 +161,7 @@ Answer trim_topic(const Call& call) {
 }
 
 Answer delete_topic(const Call& call) {
-  TRY(client::check_not_service_topic(call.name()));
+  TRY(client::check_not_service_topic(call.session(), call.name()));
   TRY(call.topic());
   TRY(client::delete_topic(call.session(), call.name()));
   return json_answer();
@@ -181,7 +181,7 @@ Answer preview_configs(const Call& call) {
                }
                return bytes;
              }));
-  if (deleted > 0) TRY(client::check_not_service_topic(topic.name));
+  if (deleted > 0) TRY(client::check_not_service_topic(call.session(), topic.name));
   TRY_ASSIGN(auto segment_ms, client::config_of_topics(call.session(), {topic.name}, "segment.ms"));
   return json_answer({{"deleted", deleted}, {"segment_ms", segment_ms[topic.name]}});
 }
