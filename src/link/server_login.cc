@@ -172,10 +172,23 @@ bool ServerLogin::is_stored_user(std::string_view name) const {
   });
 }
 
+std::vector<security::ScramCredential> ServerLogin::stored_passwords() const {
+  std::vector<security::ScramCredential> found;
+  for (const security::ScramMechanism mechanism : security::kScramMechanisms) {
+    if (scram_of(mechanism_->mechanism).value_or(mechanism) != mechanism) continue;
+    if (auto credential = gate_.credentials_->scram(revocable_name_, mechanism)) found.push_back(std::move(*credential));
+  }
+  return found;
+}
+
 void ServerLogin::check_revoked() {
   if (revocable_name_.empty() || ended_) return;
   if (!context_.principal.by_token) {
-    if (!is_stored_user(revocable_name_)) drop("the user was deleted");
+    if (!is_stored_user(revocable_name_)) return drop("the user was deleted");
+    // The connection closes at its next request, so a user who changes its own password still gets the response.
+    const std::vector<security::ScramCredential> present = stored_passwords();
+    if (!std::ranges::all_of(passwords_, [&](const auto& old) { return std::ranges::contains(present, old); }))
+      session_end_ms_ = gate_.clock_.now().mono_ms;
     return;
   }
   const auto token = gate_.credentials_->token(revocable_name_);
@@ -191,6 +204,7 @@ void ServerLogin::succeed(const security::SaslStep& step) {
       mechanism_->mechanism == security::SaslMechanism::plain || scram_of(mechanism_->mechanism).has_value();
   const bool is_configured = mechanism_->plain_users.contains(name) || mechanism_->scram_users.contains(name);
   revocable_name_ = has_password && (!is_configured || is_stored_user(name)) ? name : "";
+  if (!revocable_name_.empty()) passwords_ = stored_passwords();
   const Now now = gate_.clock_.now();
   // Java clients convert the session lifetime to nanoseconds, which must not overflow.
   constexpr int64_t kSessionMsMax = int64_t{10} * 365 * 86'400'000;

@@ -29,6 +29,7 @@ class ServerLogin final : public std::enable_shared_from_this<ServerLogin> {
   void drop(std::string_view reason);
 
   /// Closes the connection if its user was deleted or its token was removed, and ends the session no later than the token.
+  /// A changed password also ends the session.
   void check_revoked();
 
   /// True: the request is for the service. Otherwise it has been handled here.
@@ -53,6 +54,8 @@ class ServerLogin final : public std::enable_shared_from_this<ServerLogin> {
   /// Sends `response`, which may be empty, after the failure delay, and closes the connection.
   void fail(std::string_view reason, Payload response = {});
   bool is_stored_user(std::string_view name) const;
+  /// The user's stored credentials against which this mechanism checks a password.
+  std::vector<security::ScramCredential> stored_passwords() const;
   void audit_failure(std::string_view reason);
   void leave_pending();
   Payload token_response(std::string_view token, int64_t session_ms) const;
@@ -73,6 +76,7 @@ class ServerLogin final : public std::enable_shared_from_this<ServerLogin> {
   int16_t version_ = 0;
 
   std::string revocable_name_;  // the stored user or the token that has logged in; empty for other logins
+  std::vector<security::ScramCredential> passwords_;  // stored_passwords() at the login
   io::TimerId deadline_ = 0;
   int64_t session_end_ms_ = kNoDeadline;  // monotonic clock
   int api_versions_requests_ = 0;
