@@ -20,6 +20,7 @@ from google.protobuf import descriptor_pb2, descriptor_pool, json_format, messag
 
 from lib.pipelines.connect import consume, produce
 from lib.programs import RELEASE
+from lib.targets.databases import Sqlite
 
 VALUE = SerializationContext("t", MessageField.VALUE)
 THEIRS = SerializationContext("theirs", MessageField.VALUE)
@@ -113,6 +114,18 @@ def test_each_reads_the_records_of_the_other(platform):
     del wider["fields"][-1]
     client.register_schema("t-value", Schema(json.dumps(wider)))
     assert "has no field id" in through(url, "AvroConverter", data, **latest)["failed"]
+
+
+def test_protobuf_keeps_a_null(platform, folder):
+    (db := Sqlite(folder / "shop.db")).run("CREATE TABLE t (id INTEGER PRIMARY KEY, n int); INSERT INTO t VALUES (1, NULL), (2, 0)")
+    protobuf = {"value.converter": "ProtobufConverter"}
+    source = {"connector.class": "JdbcSource", "table.whitelist": "t", **db.login(), **protobuf}
+    platform.worker.create("in", source)
+    platform.worker.create("out", {"connector.class": "FileStreamSink", "file": "out.txt", "topics": "t", **protobuf})
+    platform.worker.await_committed("out", 2)
+    assert (folder / "out.txt").read_text().split()[:2] == ["Struct{id=1}", "Struct{id=2,n=0}"]
+    platform.worker.create("unmarked", source | {"topic.prefix": "u", "value.converter.optional.for.nullables": "false"})
+    platform.worker.await_task("unmarked", "FAILED", "null")
 
 
 def test_avro_in_a_worker(platform, folder):

@@ -5,10 +5,12 @@ import json
 from lib.targets.scripted import Scripted
 
 
-def bulk_server(judge):
+def bulk_server(judge, fields=None):
     """`judge` gets the head of each action, and returns its item."""
 
     def answer(request):
+        if fields and request.path == "/t/_mapping":
+            return 200, {"t": {"mappings": {"properties": {name: {"type": kind} for name, kind in fields.items()}}}}
         if request.path != "/_bulk":
             return 200, {"version": {}}
         items = [judge(json.loads(line)["index"]) for line in request.body.splitlines()[::2]]
@@ -32,6 +34,15 @@ def test_a_document_in_the_failure_store_is_not_written(sink):
         sink.create(at(server), {"behavior.on.malformed.documents": "ignore"})
         sink.await_committed(3)
     assert sink.dead_offsets(sink.OWN_DEAD_LETTERS) == [1]
+
+
+def test_the_server_gets_no_value_whose_meaning_it_would_guess(sink):
+    with bulk_server(lambda _: {"status": 201}, {"at": "date", "n": "long", "price": "double"}) as server:
+        doubtful = [{"at": 1_700_000_000}, {"n": [1, 3.5]}, {"price": "1234"}]
+        sink.produce([*doubtful, {"at": 1_700_000_000_000, "n": 3.0, "price": "12.34"}], keys="abcd")
+        sink.create(at(server), sink.DEAD_LETTERS)
+        sink.await_committed(4)
+    assert sink.dead_offsets() == [0, 1, 2]
 
 
 def test_a_key_that_has_moved_to_another_partition_stops_the_sink(sink):

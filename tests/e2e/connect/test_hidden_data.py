@@ -48,6 +48,40 @@ def test_a_transform_that_finds_nothing_to_hide_stops_its_task(platform, folder)
     assert (folder / "out.txt").read_text() == "Struct{id=1}\n"
 
 
+def test_a_predicate_that_selects_nothing_stops_a_task_that_has_data_to_hide(platform, folder):
+    for topic in "people", "products":
+        produce(platform.bootstrap, topic, [enveloped(ROW, {"id": 1, "ssn": topic})])
+    sink = {"connector.class": "FileStreamSink", "file": "out.txt", "topics": "people,products", "predicates": "p"}
+    sink |= step("MaskField$Value", fields="ssn", predicate="p")
+    by_topic = sink | {"predicates.p.type": "TopicNameMatches"}
+    platform.worker.create("misspelt", by_topic | {"predicates.p.pattern": "peple"})
+    platform.worker.create("not negated", sink | {"predicates.p.type": "RecordIsTombstone"})
+    platform.worker.await_task("misspelt", "FAILED", "matches no topic of the connector")
+    platform.worker.await_task("not negated", "FAILED", "negate=true")
+    assert (folder / "out.txt").read_text() == ""
+
+    platform.worker.create("right", by_topic | {"predicates.p.pattern": "people"})
+    platform.worker.await_committed("right", 2)
+    assert sorted((folder / "out.txt").read_text().split()) == ["Struct{id=1,ssn=products}", "Struct{id=1,ssn=}"]
+
+
+def test_no_field_stays_unconverted_and_no_byte_is_replaced(platform):
+    produce(platform.bootstrap, "plain", ['{"id": 1}'])
+    produce(platform.bootstrap, "typed", [enveloped(ROW, {"id": 1, "ssn": ""})])
+    produce(platform.bootstrap, "latin", ["caf\xe9".encode("latin-1")])
+    sink = {"connector.class": "FileStreamSink", "file": "out.txt"}
+    time = step("TimestampConverter$Value", field="di", **{"target.type": "Timestamp"})
+    cases = [
+        ({"topics": "typed"} | step("Cast$Value", spec="di:string"), "has no 'di'"),
+        ({"topics": "plain"} | PLAIN_JSON | time, "has no 'di'"),
+        ({"topics": "latin", "value.converter": "StringConverter"}, "not UTF-8"),
+    ]
+    for number, (settings, _) in enumerate(cases):
+        platform.worker.create(f"c{number}", sink | settings)
+    for number, (_, reason) in enumerate(cases):
+        platform.worker.await_task(f"c{number}", "FAILED", reason)
+
+
 def test_a_transform_changes_no_number_and_keeps_a_tombstone(platform, folder):
     produce(platform.bootstrap, "t", [None, '{"n": 300, "word": "yes"}'])
     sink = {"connector.class": "FileStreamSink", "file": "other.txt", "topics": "t", **PLAIN_JSON}

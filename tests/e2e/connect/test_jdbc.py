@@ -898,6 +898,8 @@ def test_tls_and_passwords(platform, db, authority, folder):
         platform, source(db, connection_url=db.url(f"sslmode=verify-full&sslrootcert={stranger.certificate}"))
     )
     assert "certificate" in errors_of(platform, source(db, connection_url=db.url("ssl=true")))
+    beyond_loopback = db.url().replace("127.0.0.1", "0.0.0.0").replace("localhost", "0.0.0.0")
+    assert "certificate" in errors_of(platform, source(db, connection_url=beyond_loopback)), "the default mode verifies, too"
     cipher = {
         "postgresql": "SELECT ssl AS id FROM pg_stat_ssl WHERE pid = pg_backend_pid()",
         "mariadb": "SELECT variable_value <> '' AS id FROM information_schema.session_status WHERE variable_name = 'ssl_cipher'",

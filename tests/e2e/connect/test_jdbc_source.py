@@ -72,8 +72,8 @@ def test_a_copy_has_every_digit(platform, db):
 
 
 @on_postgres
-def test_a_topic_that_began_with_milliseconds_keeps_them(platform, db):
-    db.run("CREATE TABLE t (id int PRIMARY KEY, at timestamp); INSERT INTO t VALUES (2, '1970-01-01 00:00:01.002003')")
+def test_a_topic_that_began_with_milliseconds_gets_no_other_unit_and_no_cut_time(platform, db):
+    db.run("CREATE TABLE t (id int PRIMARY KEY, at timestamp); INSERT INTO t VALUES (2, '1970-01-01 00:00:01.002')")
     worker, config = platform.worker, SOURCE | BY_NUMBER | PLAIN_JSON | db.login()
     worker.expect((201,), "POST", "/connectors", {"name": "in", "config": config, "initial_state": "STOPPED"})
     stored = {"partition": {"protocol": "1", "table": "public.t"}, "offset": {"incrementing": 1}}
@@ -83,6 +83,31 @@ def test_a_topic_that_began_with_milliseconds_keeps_them(platform, db):
     worker.expect((202,), "POST", path := worker.path("in", "/verification"), {"repair": True})
     worker.wait("in", lambda: "has its times in milliseconds" in worker.get(path)[1].get("error", ""))
     assert len(values(platform)) == 1, "a repair writes no other unit"
+    db.run("INSERT INTO t VALUES (3, '1970-01-01 00:00:01.002003')")
+    worker.await_task("in", "FAILED", "connect_logical cuts them off")
+    worker.create("in", config | {"timestamp.granularity": "connect_logical"})
+    await_ids(platform, [2, 3])
+
+
+@pytest.mark.databases
+@on_postgres
+@pytest.mark.parametrize("mode", [BY_NUMBER, BY_TIME], ids=["a sequence with a cache", "the application's times"])
+def test_a_row_that_appears_before_the_offset_stops_the_source(platform, db, mode):
+    db.run("CREATE TABLE t (id int GENERATED ALWAYS AS IDENTITY (CACHE 10), at timestamp NOT NULL)")
+    worker = platform.worker
+    with db.session() as first:
+        first.run("INSERT INTO t (at) VALUES ('2026-01-01 12:00:00')")
+        db.run("INSERT INTO t (at) VALUES ('2026-01-01 12:00:09')")
+        worker.create("in", SOURCE | mode | PLAIN_JSON | db.login())
+        await_ids(platform, [1, 11])
+        first.run("INSERT INTO t (at) VALUES ('2026-01-01 12:00:05')")
+    trace = worker.await_task("in", "FAILED", "a row has appeared before the offset")["trace"]
+    offset = json.JSONDecoder().raw_decode(trace.partition("set the offset to ")[2])[0]
+    worker.set_state("in", "stop")
+    change = {"offsets": [{"partition": {"protocol": "1", "table": "public.t"}, "offset": offset}]}
+    assert_becomes(lambda: worker.call("PATCH", "/connectors/in/offsets", change)[0], 200, "the offset is set")
+    worker.set_state("in", "resume")
+    await_ids(platform, [1, 1, 2, 11, 11])
 
 
 def test_sqlite_cuts_no_time(platform, folder):

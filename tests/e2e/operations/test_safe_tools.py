@@ -7,6 +7,7 @@ import pytest
 from confluent_kafka import Producer
 
 from lib.harness import batch, eventually
+from lib.pipelines.connect import produce
 from lib.platform.rest_client import Rest, media
 from lib.protocol.share_member import Member
 from lib.services import millrace
@@ -78,6 +79,15 @@ def test_the_topic_of_a_service_needs_more_than_yes(node):
     rest = Rest(node.rest.url)
     assert rest.delete(rest.cluster + "/topics/_schemas")[0] >= 400
     assert "int" in "".join(values(node, "_schemas"))
+
+
+def test_the_topic_of_a_service_is_recognised_under_any_name(broker):
+    keys = {"a": b'{"keytype":"NOOP","magic":0}', "b": b'["in",{"table":"t"}]', "c": b"status-task-in-0", "own": b"status-1"}
+    for topic, key in keys.items():
+        assert millrace(broker, "topic", "create", topic, "--config", "cleanup.policy=compact")[0] == 0
+        produce(f"127.0.0.1:{broker.port}", topic, [{"key": key, "value": "{}"}])
+        code, said = millrace(broker, "topic", "delete", topic, "--yes")
+        assert code == 0 if topic == "own" else "--destroy-service-state" in said
 
 
 def test_a_subject_inherits_the_level_that_its_config_does_not_name(node):

@@ -61,6 +61,17 @@ def test_the_command_line_does_not_turn_a_group_into_a_user(broker):
     assert code == 2 and "Group:payments" in said
 
 
+def test_a_changed_password_ends_its_sessions(secured):
+    ann = users.session(secured, "ann")
+    users.set_password(secured.admin, "bob")
+    assert not is_closed(ann)
+    users.set_password(secured.admin, "ann", "another")
+    eventually(lambda: is_closed(ann))
+    assert not is_closed(users.session(secured, "ann", "another"))
+    users.set_password(secured.admin, "admin", "another")  # its own change is still answered
+    eventually(lambda: is_closed(secured.admin))
+
+
 def test_a_deleted_user_loses_its_connections_and_tokens(secured):
     create_acls(secured.admin, [acl(READING)])
     ann = users.session(secured, "ann")

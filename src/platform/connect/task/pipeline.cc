@@ -199,7 +199,7 @@ Status try_plugins(const WorkerParts& worker, ConnectorConfig& config, bool conn
   if (!config.problems.empty()) return {};
   TaskSignals signals;
   TaskContext context(worker, config, 0, signals);
-  const Pipeline pipeline(context, std::bind_front(&ConnectorConfig::add_problem, &config));
+  Pipeline pipeline(context, std::bind_front(&ConnectorConfig::add_problem, &config));
   const ConnectorPlugin& plugin = *config.connector.plugin;
   Status tried = plugin.check ? plugin.check(config.connector.options(), context) : Status();
   if (tried.ok() && connect && plugin.test_connection && config.problems.empty()) {

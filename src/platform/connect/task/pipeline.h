@@ -18,6 +18,7 @@ class Pipeline {
   /// Makes each part. `on_error` gets the prefix of the keys of one that fails; the pipeline is then unusable.
   Pipeline(TaskContext& context,
            const std::function<void(const std::string& prefix, const Error&)>& on_error);
+  Pipeline(const Pipeline&) = delete;  // the context refers to it
 
   /// For a sink: converts and transforms. The result refers to `arena` and `fetched`. False: a transform drops it.
   Result<bool> read(const client::TopicPartition& where, const client::FetchedRecord& fetched,

@@ -16,7 +16,7 @@ inline constexpr const char* kSystemAuthorities = "/etc/ssl/certs/ca-certificate
 /// How often a blocked call looks at Context::stopping().
 inline constexpr int kStopCheckMs = 100;
 
-/// TlsMode::prefer accepts clear text only on loopback, because anybody on the way could ask for it.
+/// TlsMode::prefer is verify_full except on loopback, because anybody on the way could pose as the server.
 TlsMode tls_mode_for(const Address& address, const Host& host);
 /// Tells the user, if tls_mode_for() has required TLS that the settings do not name.
 Status with_tls_hint(const Address& address, const Host& host, Status login);

@@ -94,6 +94,49 @@ def test_a_topic_that_has_lost_rows_is_not_called_equal_and_is_filled_again(shop
     shop.start_source()
     shop.assert_equal()
     assert topic_settings(shop)["retention.ms"] == "-1"
+    shop.assert_verified()
+    delete_first_records(shop, 3)
+    assert shop.verify("copy")["state"] == "INCONCLUSIVE", "the source's result holds only until the topic loses more"
+
+
+@on_postgres
+def test_a_topic_that_the_content_chooses_keeps_every_row(shop):
+    shop.run(f"CREATE TABLE orders (id int PRIMARY KEY, target text); INSERT INTO orders VALUES (1, '{shop.topic('north')}')")
+    shop.start_source(UNWRAP | {"transforms.unwrap.route.by.field": "target"})
+    shop.worker.wait("shop", lambda: shop.messages("north"))
+    assert topic_settings(shop, "north")["retention.ms"] == "-1"
+    shop.run("TRUNCATE orders")
+    assert "routes its rows by their content" in shop.failure()
+
+
+@on_both
+@pytest.mark.parametrize(
+    ("change", "failing", "reason"),
+    [
+        ("UPDATE orders SET v = 2", "copy", "would become a second row"),
+        ("DELETE FROM orders", "copy", "the record is a delete"),
+        ("DROP TABLE orders; CREATE TABLE orders (v int); {full}; INSERT INTO orders VALUES (2)", "shop", "has no key"),
+    ],
+    ids=["update", "delete", "replaced"],
+)
+def test_the_copy_of_a_table_without_a_key_is_equal_or_has_stopped(shop, change, failing, reason):
+    full = "ALTER TABLE orders REPLICA IDENTITY FULL" if shop.is_postgres else "DO 1"
+    shop.run(f"CREATE TABLE orders (v int); {full}; INSERT INTO orders VALUES (7), (7)")
+    shop.start(sink={"insert.mode": "insert", "primary.key.mode": "none"})
+    shop.assert_equal()
+    shop.run("TRUNCATE orders; INSERT INTO orders VALUES (1)")
+    shop.assert_equal()
+    shop.run(change.format(full=full))
+    assert reason in shop.failure(failing)
+
+
+@on_postgres
+def test_an_update_of_an_outbox_stops_the_task(shop):
+    shop.run("CREATE TABLE orders (id int PRIMARY KEY, aggregatetype text, aggregateid text, payload text)")
+    shop.start_source({"transforms": "o", "transforms.o.type": "io.debezium.transforms.outbox.EventRouter"})
+    shop.worker.await_task("shop", says="streaming")
+    shop.run("INSERT INTO orders VALUES (1, 'a', 'b', 'draft'); UPDATE orders SET payload = 'final'")
+    assert "a row of the outbox was updated" in shop.failure()
 
 
 @on_postgres
@@ -183,8 +226,13 @@ def test_a_renamed_column_has_its_values(shop):
     shop.run(ORDERS)
     shop.start()
     shop.assert_equal()
+    shop.in_copy("ALTER TABLE orders ADD own int; UPDATE orders SET own = 5")
+    shop.worker.set_state("copy", "stop")
     shop.run("ALTER TABLE orders RENAME COLUMN v TO w; INSERT INTO orders VALUES (4, 4)")
+    shop.worker.set_state("copy", "resume")
     shop.assert_equal("id, w")
+    assert shop.in_copy("SELECT count(v), count(own) FROM orders") == shop.run("SELECT 0, 3"), "only the old column is emptied"
+    shop.assert_verified()
     shop.run("ALTER TABLE orders RENAME COLUMN w TO x; UPDATE orders SET x = 9; ALTER TABLE orders RENAME COLUMN x TO w")
     shop.assert_equal("id, w")
 

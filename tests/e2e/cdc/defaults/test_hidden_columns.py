@@ -34,6 +34,18 @@ def test_an_entry_that_matches_nothing_stops_the_task_before_a_record(shop):
         assert shop.messages() == shop.messages("customers") == [], number
 
 
+def test_a_mask_whose_predicate_matches_no_captured_topic_stops_the_task(shop):
+    shop.run(TABLES)
+    mask = {"transforms": "u,m", "transforms.u.type": "io.debezium.transforms.ExtractNewRecordState"}
+    mask |= {"transforms.m.type": "MaskField$Value", "transforms.m.fields": "ssn", "transforms.m.predicate": "p"}
+    mask |= {"predicates": "p", "predicates.p.type": "TopicNameMatches"}
+    shop.start_source(mask | {"predicates.p.pattern": "customers"})
+    assert "matches no topic of the connector" in shop.failure()
+    assert shop.messages() == shop.messages("customers") == []
+    shop.start_source(mask | {"predicates.p.pattern": ".*customers"})
+    shop.worker.await_task("shop", says="streaming")
+
+
 def test_a_hidden_column_is_not_shown_by_the_key_or_the_statement(shop):
     shop.run("CREATE TABLE orders (ssn varchar(20) PRIMARY KEY, n int); INSERT INTO orders VALUES ('secret', 1)")
     for settings in ({"column.exclude.list": ".*ssn"}, {"column.mask.with.1.chars": ".*ssn"}, {"column.include.list": ".*[.]n"}):

@@ -42,6 +42,16 @@ def test_upserts_and_tombstones_across_partitions_and_restarts(sink, table, cach
     assert int(totals["total-records"]) - int(totals["total-position-deletes"]) == len(expected), "no row is deleted twice"
 
 
+def test_a_truncation_without_a_key_passes_if_its_tombstones_follow(sink, table):
+    sink.create(table.settings, UPSERTS)
+    apply(sink, [{"id": 1}, {"id": 2}], ["1", "2"])
+    event = {"op": "t", "before": None, "after": None, "source": {"connector": "postgresql"}}
+    sink.produce([event], headers=[("__millrace.tombstones.follow", "true")])
+    sink.produce([None, None, {"id": 9}], ["1", "2", "9"])
+    sink.await_committed(6)
+    assert table.rows() == [{"id": 9}]
+
+
 def test_verify_finds_and_repairs_rows_that_a_rollback_has_changed(sink, table):
     def verify(**options):
         sink.connect.expect((202,), "POST", "/connectors/sink/verification", options)

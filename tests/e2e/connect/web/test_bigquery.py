@@ -120,6 +120,16 @@ def inserts(web):
     return [request.json()["rows"] for request in web.requests if request.path.endswith("/insertAll")]
 
 
+def test_the_service_gets_no_value_whose_meaning_it_would_guess(sink, web, shop):
+    price = {"name": "line", "type": "RECORD", "fields": [{"name": "price", "type": "NUMERIC"}]}
+    script(web, columns=[{"name": "At", "type": "TIMESTAMP"}, price])
+    clear = {"at": "2026-01-01T00:00:00Z", "line": {"price": 12.5}}
+    sink.produce([{"at": 1_700_000_000}, {"line": {"price": "1234"}}, clear])
+    sink.create(shop, sink.DEAD_LETTERS)
+    sink.await_committed(3)
+    assert sink.dead_offsets() == [0, 1] and [row["json"] for rows in inserts(web) for row in rows] == [clear]
+
+
 def test_errors_that_pass_and_errors_of_single_rows(sink, web, shop):
     passing = [error(403, "rateLimitExceeded"), error(403, "quotaExceeded"), error(503, "backendError"), error(404, "notFound")]
     script(web, *passing, (502, b"<html>"), row_errors(None, "invalid", "stopped", "timeout"))

@@ -19,7 +19,7 @@ inline constexpr Option kOwnOptions[] = {
   {.name = "database.ssl.mode", .type = OptionType::choice, .default_value = "preferred",
    .allowed = "disabled,preferred,required,verify_ca,verify_identity,disable,trust,verify-ca,verify-full",
    .doc = "Whether TLS is used and the server's certificate is checked. The last four are MariaDB's words. Both kinds of check "
-          "include the host's name."},
+          "include the host's name. Beyond loopback, `preferred` acts as `verify_identity`."},
   {.name = "database.ssl.truststore", .doc = "A PEM file with the authorities of the server's certificate. By default the system's."},
   {.name = "database.ssl.truststore.password", .secret = true, .doc = "Has no effect, because a PEM file needs no password."},
   {.name = "database.ssl.keystore", .doc = "A PEM file with the connector's certificate and its key."},
