@@ -41,17 +41,27 @@ brokers:
   resources:
     requests: {cpu: 250m, memory: 512Mi}
     limits: {memory: 2Gi}
+  # The account to which a cloud binds the brokers' role. Connect has its own, in services.connect.serviceAccount.
+  serviceAccount: &account
+    # Empty: RELEASE-broker, and RELEASE-connect for Connect.
+    name: ""
+    # false: the account exists already.
+    create: true
+    # Such as eks.amazonaws.com/role-arn, iam.gke.io/gcp-service-account or azure.workload.identity/client-id.
+    annotations: {}
   # The brokers, each service and the jobs also take nodeSelector, tolerations, priorityClassName, podAnnotations, env,
   # volumes and volumeMounts.
 
 # A bucket for backups and tiered storage (docs/operating/backup.md). Its other keys belong in brokers.config.
 objectStore:
-  # s3://BUCKET/PREFIX. Empty: no object store.
+  # s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or abfss://CONTAINER@ACCOUNT.dfs.core.windows.net/PREFIX. Empty: no object store.
   url: ""
+  # Only for S3.
   region: ""
-  # The address of an S3 server other than AWS's.
+  # The address of a store other than the cloud's own.
   endpoint: ""
-  # A Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Empty: the credentials of the pod or its node.
+  # A Secret whose keys become variables, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AZURE_STORAGE_KEY.
+  # Empty: the role of brokers.serviceAccount.
   secretName: ""
 
 # For mirrors of clusters that need TLS or a login (docs/operating/mirrors.md).
@@ -82,7 +92,9 @@ services:
       requests: {cpu: 50m, memory: 128Mi}
       limits: {memory: 2Gi}
   rest: *service
-  connect: *service
+  connect:
+    <<: *service
+    serviceAccount: *account
   sql: *service
   console: *service
 

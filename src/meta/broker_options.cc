@@ -938,9 +938,30 @@ constexpr OptionDef kListedOptions[] = {
      .type = ConfigType::string,
      .doc = "The access key for S3. Without it, the credentials are found as by AWS's tools: in the "
             "environment, a web identity, a profile, the container or the instance."},
+    {.name = "remote.log.storage.azure.account",
+     .type = ConfigType::string,
+     .doc = "The storage account of an az:// store. The default is that of the connection string, or "
+            "AZURE_STORAGE_ACCOUNT."},
+    {.name = "remote.log.storage.azure.account.key",
+     .type = ConfigType::password,
+     .doc = "The shared key of that account. Without a key, a connection string or a signature, the login is "
+            "found as by Azure's tools: in the environment, a workload identity or a managed identity.",
+     .sensitive = true},
+    {.name = "remote.log.storage.azure.connection.string",
+     .type = ConfigType::password,
+     .doc = "A connection string for Azure Blob Storage, with a key or a signature.",
+     .sensitive = true},
+    {.name = "remote.log.storage.azure.sas.token",
+     .type = ConfigType::password,
+     .doc = "A shared access signature for the container.",
+     .sensitive = true},
     {.name = "remote.log.storage.endpoint",
      .type = ConfigType::string,
-     .doc = "The address of an S3 server other than AWS's, such as https://minio.example.com:9000."},
+     .doc = "The address of a store other than the cloud's own, such as https://minio.example.com:9000."},
+    {.name = "remote.log.storage.gcs.credentials.file",
+     .type = ConfigType::string,
+     .doc = "The JSON credentials for a gs:// store. Without them, Google's application default credentials "
+            "apply, which include the metadata server."},
     {.name = "remote.log.storage.path.style",
      .type = ConfigType::boolean,
      .doc = "Whether the name of the bucket is in the path instead of the host name. The default is true if "
@@ -962,15 +983,15 @@ constexpr OptionDef kListedOptions[] = {
     {.name = "remote.log.storage.ssl.truststore.location",
      .type = ConfigType::string,
      .doc =
-         "A PEM file with the certificate authorities of the S3 server. The default is those of the system."},
+         "A PEM file with the certificate authorities of the store. The default is those of the system."},
     {.name = "remote.log.storage.system.enable",
      .type = ConfigType::boolean,
      .default_value = "false",
      .doc = "Whether topics can use tiered storage. Setting remote.log.storage.url makes it true."},
     {.name = "remote.log.storage.url",
      .type = ConfigType::string,
-     .doc = "The object store for tiered storage: s3://BUCKET/PREFIX, or file:///DIRECTORY for an existing "
-            "folder. All brokers must use the same store."},
+     .doc = "The object store for backups and tiered storage: s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, "
+            "az://CONTAINER/PREFIX, or file:///DIRECTORY for an existing folder. All brokers must use the same store."},
     {.name = "remote.log.upload.interval.ms",
      .type = ConfigType::int64,
      .default_value = "3600000",

@@ -9,45 +9,61 @@
 #include "io/posix_clock.h"
 #include "io/posix_host.h"
 #include "io/posix_random.h"
+#include "io/text_file.h"
+#include "platform/connectors/azure/blobs.h"
+#include "platform/connectors/gcs/objects.h"
 #include "platform/connectors/s3/bucket.h"
 #include "tier/manifest.h"
 
 namespace millrace::server {
 namespace {
 
+namespace azure = connectors::azure;
+namespace gcs = connectors::gcs;
 namespace s3 = connectors::s3;
 
 constexpr std::string_view kStoreUrl = "remote.log.storage.url";
 constexpr int64_t kStoreStallSeconds = 20;
 
-class S3Store final : public io::BlockingStore, private connect::RequestContext {
+using OpenedCloudStore = Result<std::unique_ptr<s3::CloudStore>>;
+
+/// Where the objects are, as remote.log.storage.url has it.
+struct StoreUrl {
+  enum class Cloud : uint8_t { amazon, google, microsoft };
+
+  Cloud cloud = Cloud::amazon;
+  std::string bucket{};
+  std::optional<azure::Location> location{};
+  std::string prefix{};  ///< empty, or with a slash at its end
+};
+
+class PrefixedStore final : public io::BlockingStore, public connect::RequestContext {
  public:
-  S3Store(s3::BucketConfig config, std::string prefix, Trace trace)
-      : prefix_(std::move(prefix)), trace_(std::move(trace)), bucket_(std::move(config), *this) {}
+  PrefixedStore(std::string prefix, Trace trace) : prefix_(std::move(prefix)), trace_(std::move(trace)) {}
+
+  /// Call it first. `bucket` has this object as its context.
+  void attach(std::unique_ptr<s3::CloudStore> bucket) { bucket_ = std::move(bucket); }
 
   Status put(const std::string& key, const Payload& content) override {
     std::string body;
     body.reserve(content.size());
     for (const Payload::Piece& part : content.pieces()) body += as_text(std::get<Slice>(part).view());
     s3::Upload upload{prefix_ + key};
-    return bucket_.complete(upload, std::move(body));
+    return bucket_->complete(upload, std::move(body));
   }
   Result<Slice> get(const std::string& key, uint64_t position, size_t size) override {
-    TRY_ASSIGN(std::string body, bucket_.read(prefix_ + key, position, size));
+    TRY_ASSIGN(std::string body, bucket_->read(prefix_ + key, position, size));
     const auto owner = std::make_shared<const std::string>(std::move(body));
     return Slice(owner, as_bytes(*owner));
   }
   Result<io::ObjectListing> list(const std::string& folder, const std::string& after) override {
     TRY_ASSIGN(io::ObjectListing listing,
-               bucket_.list(prefix_ + folder, after.empty() ? "" : prefix_ + after, folder.empty()));
+               bucket_->list(prefix_ + folder, after.empty() ? "" : prefix_ + after, folder.empty()));
     for (auto& object : listing.objects) object.key.erase(0, prefix_.size());
     listing.next.erase(0, prefix_.size());
     return listing;
   }
-  Status remove(const std::string& key) override {
-    const Status removed = bucket_.remove(prefix_ + key);
-    return removed.code() == ErrorCode::not_found ? Status() : removed;
-  }
+  Status remove(const std::string& key) override { return bucket_->remove(prefix_ + key); }
   void cancel() override { stopping_ = true; }
 
  private:
@@ -61,16 +77,60 @@ class S3Store final : public io::BlockingStore, private connect::RequestContext 
   const std::string prefix_;
   const Trace trace_;
   std::atomic<bool> stopping_ = false;
-  s3::Bucket bucket_;
+  std::unique_ptr<s3::CloudStore> bucket_;
 };
 
-Result<s3::BucketConfig> bucket_config(const ServerConfig& config, std::string_view bucket) {
-  const auto setting = [&](std::string_view key) {
-    return s3::Address::Setting{key, config.value(key).text.value_or("")};
-  };
+s3::Setting store_setting(const ServerConfig& config, std::string_view key) {
+  return {key, config.value(key).text.value_or("")};
+}
+
+s3::Link store_link(const ServerConfig& config) {
+  s3::Link link{.retries = 2, .backoff_ms = 100};
+  link.http.tls.truststore_location = store_setting(config, "remote.log.storage.ssl.truststore.location").value;
+  link.http.use_proxy = true;
+  link.http.body_bytes_max = tier::kRangeBytesMax;
+  link.http.stall_seconds_max = kStoreStallSeconds;
+  return link;
+}
+
+OpenedCloudStore open_google(const ServerConfig& config, const StoreUrl& url, connect::RequestContext& context) {
+  gcs::Address address{.bucket = {kStoreUrl, url.bucket},
+                       .url = store_setting(config, "remote.log.storage.endpoint"),
+                       .credentials = store_setting(config, "remote.log.storage.gcs.credentials.file"),
+                       .link = store_link(config),
+                       .is_from_operator = true};
+  if (!address.credentials.value.empty()) {
+    Result<std::string> json = io::read_text_file(address.credentials.value);
+    if (!json || json->empty()) return connect::wrong_setting(address.credentials.key, "the file cannot be read");
+    address.credentials.value = std::move(*json);
+  }
+  return gcs::open_bucket(address, context);
+}
+
+OpenedCloudStore open_azure(const ServerConfig& config, const StoreUrl& url, connect::RequestContext& context) {
+  azure::Address address{.container = {kStoreUrl, url.bucket},
+                         .account = store_setting(config, "remote.log.storage.azure.account"),
+                         .url = store_setting(config, "remote.log.storage.endpoint"),
+                         .key = store_setting(config, "remote.log.storage.azure.account.key"),
+                         .signature = store_setting(config, "remote.log.storage.azure.sas.token"),
+                         .connection_string = store_setting(config, "remote.log.storage.azure.connection.string"),
+                         .link = store_link(config),
+                         .is_from_operator = true};
+  if (url.location) {
+    if (!address.account.value.empty() && address.account.value != url.location->account)
+      return connect::wrong_setting(address.account.key, "the URL of the store names another account");
+    address.container.value = url.location->container;
+    address.account.value = url.location->account;
+    if (address.url.value.empty()) address.url.value = url.location->url();
+  }
+  return azure::open_container(address, context);
+}
+
+OpenedCloudStore open_s3(const ServerConfig& config, const StoreUrl& url, connect::RequestContext& context) {
+  const auto setting = [&](std::string_view key) { return store_setting(config, key); };
   s3::Address address{.url = setting("remote.log.storage.endpoint"),
                       .region = setting("remote.log.storage.region"),
-                      .bucket = {kStoreUrl, std::string(bucket)},
+                      .bucket = {kStoreUrl, url.bucket},
                       .key_id = setting("remote.log.storage.access.key.id"),
                       .secret = setting("remote.log.storage.secret.access.key"),
                       .session_token = "",
@@ -82,20 +142,52 @@ Result<s3::BucketConfig> bucket_config(const ServerConfig& config, std::string_v
   const std::string style = lower_case(setting("remote.log.storage.path.style").value);
   address.path_style =
       style.empty() ? !address.url.value.empty() || !s3::worker_endpoint_url("S3").empty() : style == "true";
-  address.tls.truststore_location = setting("remote.log.storage.ssl.truststore.location").value;
   TRY_ASSIGN(s3::BucketConfig out, s3::BucketConfig::at(address));
-  out.http.use_proxy = out.endpoint.scheme == "https";  // without TLS, a proxy could read the records
-  out.retries = 2;
-  out.backoff_ms = 100;
-  out.http.body_bytes_max = tier::kRangeBytesMax;
-  out.http.stall_seconds_max = kStoreStallSeconds;
+  out.link = store_link(config);
   for (const auto& [header, key] :
        {std::pair("x-amz-server-side-encryption", "remote.log.storage.sse"),
         {"x-amz-server-side-encryption-aws-kms-key-id", "remote.log.storage.sse.kms.key.id"}}) {
     if (const std::string value = setting(key).value; !value.empty())
       out.object_headers.emplace_back(header, value);
   }
-  return out;
+  return {std::make_unique<s3::Bucket>(std::move(out), context)};
+}
+
+Result<StoreUrl> parse_store_url(const std::string& text) {
+  using enum StoreUrl::Cloud;
+  std::string_view rest = text;
+  const std::string_view scheme = take_until(rest, ':');
+  StoreUrl url{.cloud = scheme == "s3" ? amazon : scheme == "gs" ? google : microsoft,
+               .location = azure::Location::parse(text)};
+  if (!take_prefix(rest, "//") || (url.cloud == microsoft && scheme != "az" && !url.location))
+    return connect::wrong_setting(
+        kStoreUrl, "expected s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER/PREFIX or file:///DIRECTORY");
+  url.bucket = take_until(rest, '/');
+  while (!rest.empty()) {
+    const std::string_view part = take_until(rest, '/');
+    const auto is_plain = [](unsigned char c) { return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.'; };
+    if (part.empty() || part.starts_with('.') || !std::ranges::all_of(part, is_plain))
+      return connect::wrong_setting(kStoreUrl,
+                                    "each folder of the prefix must consist of letters, digits, '-', '_' and "
+                                    "'.', and must not begin with '.'");
+    url.prefix += fmt::format("{}/", part);
+  }
+  return url;
+}
+
+/// The login or the encryption that the operator expects would not apply.
+Status check_keys_fit(const ServerConfig& config, StoreUrl::Cloud cloud) {
+  using enum StoreUrl::Cloud;
+  constexpr std::pair<std::string_view, StoreUrl::Cloud> kOwners[] = {
+      {"remote.log.storage.access.key.id", amazon},        {"remote.log.storage.sse", amazon},
+      {"remote.log.storage.sse.kms.key.id", amazon},       {"remote.log.storage.gcs.credentials.file", google},
+      {"remote.log.storage.azure.account.key", microsoft}, {"remote.log.storage.azure.sas.token", microsoft},
+      {"remote.log.storage.azure.connection.string", microsoft}};
+  for (const auto& [key, owner] : kOwners) {
+    if (owner != cloud && !store_setting(config, key).value.empty())
+      return connect::wrong_setting(key, fmt::format("this key is for another kind of store than {} names", kStoreUrl));
+  }
+  return {};
 }
 
 }  // namespace
@@ -116,22 +208,14 @@ Result<std::unique_ptr<io::BlockingStore>> open_object_store(const ServerConfig&
     }
     return io::make_folder_store(normal(rest));
   }
-  if (!take_prefix(rest, "s3://"))
-    return connect::wrong_setting(kStoreUrl, "expected s3://BUCKET/PREFIX or file:///DIRECTORY");
-  TRY_ASSIGN(s3::BucketConfig bucket, bucket_config(config, take_until(rest, '/')));
-  std::string prefix;
-  while (!rest.empty()) {
-    const std::string_view part = take_until(rest, '/');
-    const auto is_plain = [](unsigned char c) {
-      return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.';
-    };
-    if (part.empty() || part.starts_with('.') || !std::ranges::all_of(part, is_plain))
-      return connect::wrong_setting(kStoreUrl,
-                                    "each folder of the prefix must consist of letters, digits, '-', '_' and "
-                                    "'.', and must not begin with '.'");
-    prefix += fmt::format("{}/", part);
-  }
-  return Store(std::make_unique<S3Store>(std::move(bucket), std::move(prefix), trace));
+  TRY_ASSIGN(const StoreUrl place, parse_store_url(url));
+  TRY(check_keys_fit(config, place.cloud));
+  auto store = std::make_unique<PrefixedStore>(place.prefix, trace);
+  TRY_ASSIGN(auto bucket, place.cloud == StoreUrl::Cloud::amazon   ? open_s3(config, place, *store)
+                          : place.cloud == StoreUrl::Cloud::google ? open_google(config, place, *store)
+                                                                   : open_azure(config, place, *store));
+  store->attach(std::move(bucket));
+  return Store(std::move(store));
 }
 
 std::string marker_record_path(const ServerConfig& config) {

@@ -1,16 +1,31 @@
+{{/* The name of a component's ServiceAccount; empty if it has none. Arguments: the role, and the component's values. */}}
+{{- define "millrace.account" -}}
+{{- with (last .).serviceAccount }}{{ .name | default (print (include "millrace.name" (first $)) "-" (index $ 1)) }}{{ end }}
+{{- end }}
+
+{{/* The labels of a pod. Azure gives its workload identity only to pods that ask for it. Arguments: as above. */}}
+{{- define "millrace.podLabels" -}}
+{{- $labels := include "millrace.labels" (list (first .) (index . 1)) | fromYaml }}
+{{- if hasKey (((last .).serviceAccount).annotations | default dict) "azure.workload.identity/client-id" }}
+{{- $_ := set $labels "azure.workload.identity/use" "true" }}
+{{- end }}
+{{- toJson $labels }}
+{{- end }}
+
 {{/*
 What all pods have in common. It ends with the list of volumes, so that the caller can add more. Takes a dict:
   root       the chart's context
   values     those of the brokers, of a service or of the jobs
   passwords  the keys of the credentials that the pod may read
-  account    the end of the name of a ServiceAccount, if a container calls Kubernetes
+  account    the name of the pod's ServiceAccount, if it has one
+  api        true if a container calls Kubernetes
   optional   true if the Secrets may not exist yet
 */}}
 {{- define "millrace.pod" -}}
 enableServiceLinks: false
 automountServiceAccountToken: false
 {{- with .account }}
-serviceAccountName: {{ include "millrace.name" $.root }}{{ . }}
+serviceAccountName: {{ quote . }}
 {{- end }}
 {{- with .root.Values.image.pullSecrets }}
 imagePullSecrets: {{ toJson . }}
@@ -36,7 +51,7 @@ volumes:
         {{- range .passwords }}
         - {key: {{ . }}, path: {{ . }}}
         {{- end }}
-  {{- if .account }}
+  {{- if .api }}
   - name: api
     projected:
       sources:

@@ -26,12 +26,19 @@ kind: RoleBinding
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-jobs}
 subjects:
   - {kind: ServiceAccount, name: {{ $name }}-jobs, namespace: {{ quote .Release.Namespace }}}
-{{- if .Values.brokers.rackLabel }}
-{{- $role := print .Release.Namespace ":" $name "-rack" | quote }}
+{{- range $role, $values := merge (dict "broker" .Values.brokers) .Values.services }}
+{{- if and $values.replicas $values.serviceAccount (dig "serviceAccount" "create" true $values) }}
 ---
 apiVersion: v1
 kind: ServiceAccount
-{{ include "millrace.metadata" (list . "-rack" "broker") }}
+metadata:
+  name: {{ include "millrace.account" (list $ $role $values) | quote }}
+  labels: {{ include "millrace.labels" (list $ $role) }}
+  annotations: {{ $values.serviceAccount.annotations | default dict | toJson }}
+{{- end }}
+{{- end }}
+{{- if .Values.brokers.rackLabel }}
+{{- $role := print .Release.Namespace ":" $name "-rack" | quote }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -44,5 +51,5 @@ kind: ClusterRoleBinding
 metadata: {name: {{ $role }}, labels: {{ include "millrace.labels" (list . "broker") }}}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $role }}}
 subjects:
-  - {kind: ServiceAccount, name: {{ $name }}-rack, namespace: {{ quote .Release.Namespace }}}
+  - {kind: ServiceAccount, name: {{ include "millrace.account" (list . "broker" .Values.brokers) | quote }}, namespace: {{ quote .Release.Namespace }}}
 {{- end }}

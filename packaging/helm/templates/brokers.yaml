@@ -12,13 +12,13 @@ spec:
     matchLabels: {{ $labels }}
   template:
     metadata:
-      labels: {{ $labels }}
+      labels: {{ include "millrace.podLabels" (list . "broker" $brokers) }}
       annotations: {{ merge (dict "kubectl.kubernetes.io/default-container" "broker") ($brokers.podAnnotations | default dict) | toJson }}
     spec:
       # After its wait, the broker needs time to hand its partitions over and to close its logs.
       terminationGracePeriodSeconds: {{ add $brokers.stopWaitSeconds 120 }}
       {{- $passwords := list "admin" "node" "registry" "connect" "sql" "metrics" "token" "forwarding" }}
-      {{- include "millrace.pod" (dict "root" . "values" $brokers "passwords" $passwords "account" (and $brokers.rackLabel "-rack")) | nindent 6 }}
+      {{- include "millrace.pod" (dict "root" . "values" $brokers "passwords" $passwords "account" (include "millrace.account" (list . "broker" $brokers)) "api" $brokers.rackLabel) | nindent 6 }}
         {{- with .Values.mirrors.secretName }}
         - {name: mirrors, secret: {secretName: {{ quote . }}, defaultMode: 0440}}
         {{- end }}

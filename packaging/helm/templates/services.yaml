@@ -14,10 +14,10 @@ spec:
     matchLabels: {{ $labels }}
   template:
     metadata:
-      labels: {{ $labels }}
+      labels: {{ include "millrace.podLabels" (list $ $role $service) }}
       annotations: {{ $service.podAnnotations | default dict | toJson }}
     spec:
-      {{- include "millrace.pod" (dict "root" $ "values" $service "passwords" $passwords) | nindent 6 }}
+      {{- include "millrace.pod" (dict "root" $ "values" $service "passwords" $passwords "account" (include "millrace.account" (list $ $role $service))) | nindent 6 }}
       containers:
         {{- $env := dict "ROLE" $role "PROPERTIES" (include "millrace.serviceProperties" (list $ $role)) }}
         {{- include "millrace.container" (dict "root" $ "values" $service "name" "service" "env" $env "fields" (dict "POD_IP" "status.podIP")) | nindent 8 }}

@@ -1,6 +1,7 @@
 #include "platform/connectors/built_in.h"
 
 #include "platform/connect/service.h"
+#include "platform/connectors/azure/azure.h"
 #include "platform/connectors/bigquery/bigquery.h"
 #include "platform/connectors/cassandra/cassandra.h"
 #include "platform/connectors/cdc/mysql/mysql.h"
@@ -42,6 +43,7 @@ std::vector<connect::ConnectorPlugin> built_in_connectors() {
           elasticsearch_sink(),
           s3_sink(),
           gcs_sink(),
+          azure_blob_sink(),
           hdfs_sink(),
           iceberg_sink(),
           jdbc_source(),

@@ -158,12 +158,17 @@ Result<Json> Catalog::load(const std::string& table) {
   return call(path_of(table));
 }
 
-std::string Catalog::likely_location(const std::string& table) {
-  const std::string path = path_of(table), warehouse = text_of(config_.properties, "warehouse");
+std::string Catalog::location_in_namespace(const std::string& table) {
+  const std::string path = path_of(table);
   const Result<Json> answer = call(path.substr(0, path.rfind("/tables/")));
-  const std::string folder = answer ? text_of(properties_of(*answer, "properties"), "location") : "";
-  if (!folder.empty()) return folder + "/" + table.substr(table.rfind('.') + 1);
-  return warehouse.starts_with("s3://") ? warehouse : "";
+  std::string folder = answer ? text_of(properties_of(*answer, "properties"), "location") : "";
+  if (folder.ends_with('/')) folder.pop_back();
+  return folder.empty() ? "" : folder + "/" + table.substr(table.rfind('.') + 1);
+}
+
+std::string Catalog::likely_location(const std::string& table) {
+  const std::string own = location_in_namespace(table), warehouse = text_of(config_.properties, "warehouse");
+  return own.empty() && warehouse.starts_with("s3://") ? warehouse : own;
 }
 
 Status Catalog::create(const std::string& table, const Field& row, const PartitionSpec& spec,
@@ -178,11 +183,21 @@ Status Catalog::create(const std::string& table, const Field& row, const Partiti
   }
   // The namespace may exist although this user may not create one.
   const std::string path = path_of(table);
-  const Result<Json> made = call(
-      path.substr(0, path.rfind('/')),
-      fmt::format(
-          R"({{"name":{},"schema":{},"partition-spec":{{"spec-id":0,"fields":{}}},"stage-create":false,"properties":{}}})",
-          json_quoted(name), print_schema(row, 0), spec.print_fields(), print_properties(properties)));
+  const auto create_with = [&](std::string_view members) {
+    return call(
+        path.substr(0, path.rfind('/')),
+        fmt::format(
+            R"({{"name":{},{}"schema":{},"partition-spec":{{"spec-id":0,"fields":{}}},"stage-create":false,"properties":{}}})",
+            json_quoted(name), members, print_schema(row, 0), spec.print_fields(), print_properties(properties)));
+  };
+  // Most catalogs choose the location, and some reject one that is given. AWS Glue demands it.
+  Result<Json> made = create_with("");
+  if (made.code() == ErrorCode::invalid_request) {
+    const std::string location = location_in_namespace(table);
+    if (location.empty())
+      return Error(made.code(), made.error().message + ". If the catalog needs a location, give the namespace one");
+    made = create_with(fmt::format(R"("location":{},)", json_quoted(location)));
+  }
   if (made || made.code() == ErrorCode::already_exists) return {};
   return made.code() == ErrorCode::not_found && !has_namespace ? has_namespace : made.error();
 }

@@ -53,6 +53,8 @@ class Catalog {
  private:
   Result<serde::Json> call(const std::string& path, std::string body = {}, const http::Fields& query = {});
   std::string path_of(std::string_view table) const;
+  /// The table's folder below the location of its namespace; empty if that has none.
+  std::string location_in_namespace(const std::string& table);
 
   const CatalogConfig& config_;
   connect::Context& context_;

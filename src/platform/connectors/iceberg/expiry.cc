@@ -11,6 +11,8 @@ namespace millrace::connectors::iceberg {
 namespace {
 
 constexpr int64_t kDefaultSnapshotAgeMs = int64_t{5} * 86'400'000;
+/// AWS Glue rejects all requests for a table whose metadata exceed 20 MB, even those that would expire snapshots.
+constexpr size_t kSnapshotsBytesMax = 10 << 20;
 /// Of one call, so that it does not hold up the records.
 constexpr size_t kExpiredMax = 200;
 
@@ -32,8 +34,9 @@ std::vector<Snapshot> choose_expired(Table& table) {
 
   std::vector<const Snapshot*> old;  // the newest first
   std::set<int64_t> line, pinned;
-  for (const Snapshot* snapshot : metadata.ancestors(metadata.head)) {
-    const bool is_wanted = snapshot->timestamp_ms >= now_ms - age_ms &&
+  for (size_t bytes = 0; const Snapshot* snapshot : metadata.ancestors(metadata.head)) {
+    bytes += snapshot->bytes;
+    const bool is_wanted = snapshot->timestamp_ms >= now_ms - age_ms && bytes <= kSnapshotsBytesMax &&
                            std::ssize(line) < table.environment().settings.snapshots_max;
     if (!old.empty() || (std::ssize(line) >= least && !is_wanted)) old.push_back(snapshot);
     line.insert(snapshot->id);

@@ -96,6 +96,15 @@ inline constexpr service::Option kOptions[] = {
   {.name = "iceberg.catalog.s3.session-token", .secret = true, .doc = "For temporary credentials."},
   {.name = "iceberg.catalog.s3.sse.type", .type = OptionType::choice, .default_value = "none", .allowed = "none,s3,kms", .doc = "Encryption by the store."},
   {.name = "iceberg.catalog.s3.sse.key", .doc = "The id of the key for `kms`."},
+  {.name = "iceberg.catalog.gcs.credentials-json", .secret = true,
+   .doc = "The JSON key of a service account. By default the token that the catalog gives, or the worker's own login."},
+  {.name = "iceberg.catalog.gcs.oauth2.token", .secret = true, .doc = "Instead of a key: an access token. It is not renewed."},
+  {.name = "iceberg.catalog.gcs.service.host", .doc = "An address other than Google's."},
+  {.name = "iceberg.catalog.adls.auth.shared-key.account.key", .secret = true,
+   .doc = "The key of an Azure storage account. By default the signature that the catalog gives, or the worker's own login."},
+  {.name = "iceberg.catalog.adls.auth.shared-key.account.name", .doc = "The account of that key. By default that of the table."},
+  {.name = "iceberg.catalog.adls.sas-token.*", .secret = true, .doc = "A shared access signature. The key ends with the account or its host."},
+  {.name = "iceberg.catalog.adls.connection-string.*", .secret = true, .doc = "The same for a connection string, or only the account's address."},
   {.name = "iceberg.catalog.ssl.keystore.password", .secret = true, .doc = "The password of the key store."},
   {.name = "iceberg.catalog.ssl.keystore.key", .secret = true, .doc = "The private key, as PEM text."},
   {.name = "iceberg.catalog.ssl.key.password", .secret = true, .doc = "The password of the private key."},
@@ -111,7 +120,7 @@ inline constexpr std::string_view kIgnored =
     "commit.threads,"
     "iceberg.control.commit.max-consecutive-failures,iceberg.coordinator.*,iceberg.kafka.*,iceberg.connect."
     "group-id,"
-    "iceberg.catalog,iceberg.catalog.io-impl,iceberg.catalog.s3.staging-dir,iceberg.catalog.s3.multipart.*,"
+    "iceberg.catalog,iceberg.catalog.io-impl,iceberg.catalog.s3.staging-dir,iceberg.catalog.s3.multipart.*,iceberg.catalog.gcs.project-id,"
     "iceberg.catalog.cache-enabled,iceberg.catalog.token-refresh-enabled,iceberg.catalog.token-exchange-"
     "enabled";
 

@@ -7,6 +7,8 @@
 #include "io/descriptor.h"
 #include "io/local_file.h"
 #include "io/posix_error.h"
+#include "platform/connectors/azure/blobs.h"
+#include "platform/connectors/gcs/objects.h"
 
 namespace millrace::connectors::iceberg {
 namespace {
@@ -21,6 +23,11 @@ Error retriable_if_full(const Error& error) {
 
 Error file_error(std::string_view what, const std::string& path) {
   return retriable_if_full(io::posix_error(errno, what, path));
+}
+
+Error unknown_location(std::string_view location) {
+  return Error(ErrorCode::invalid_config,
+               fmt::format("'{}' is in none of S3, Google Cloud Storage, Azure and a local folder", bounded_text(location)));
 }
 
 std::string folder_of(const std::string& path) {
@@ -90,14 +97,54 @@ void Storage::configure(Properties properties) {
   properties_ = std::move(properties);
 }
 
-Result<s3::BucketConfig> Storage::config_of(const std::string& bucket) const {
-  const auto setting = [this](std::string_view key, std::string_view otherwise = "") {
-    return s3::Address::Setting{key,
-                                text_of(properties_, key.substr(std::strlen("iceberg.catalog.")), otherwise)};
+s3::Setting Storage::setting(std::string_view key, std::string_view otherwise) const {
+  return {key, text_of(properties_, key.substr(std::strlen("iceberg.catalog.")), otherwise)};
+}
+
+Result<s3::Link> Storage::link() const {
+  const s3::Setting proxy = setting("iceberg.catalog.http-client.proxy-endpoint");
+  if (!proxy.value.empty() && !proxy.value.starts_with("http://") && !proxy.value.starts_with("https://"))
+    return connect::wrong_setting(proxy.key, "expected http://HOST:PORT");
+  s3::Link made{.retries = 3, .backoff_ms = 200};
+  made.http.tls = tls_;
+  made.http.proxy = {proxy.value};
+  made.http.body_bytes_max = kReadBytesMax;
+  return made;
+}
+
+Storage::OpenedStore Storage::open_google(const std::string& bucket) const {
+  gcs::Address address{.bucket = {"iceberg.catalog.warehouse", bucket},
+                       .url = setting("iceberg.catalog.gcs.service.host"),
+                       .credentials = setting("iceberg.catalog.gcs.credentials-json")};
+  if (address.credentials.value.empty()) address.token = text_of(properties_, "gcs.oauth2.token");
+  TRY_ASSIGN(address.link, link());
+  return gcs::open_bucket(address, context_);
+}
+
+Storage::OpenedStore Storage::open_azure(const azure::Location& location) const {
+  // Catalogs end these keys with the account's host, or with its name.
+  const auto of_account = [&](const std::string& key) {
+    return text_of(properties_, key + location.host, text_of(properties_, key + location.account));
   };
-  const std::string proxy = text_of(properties_, "http-client.proxy-endpoint");
-  if (!proxy.empty() && !proxy.starts_with("http://") && !proxy.starts_with("https://"))
-    return connect::wrong_setting("iceberg.catalog.http-client.proxy-endpoint", "expected http://HOST:PORT");
+  azure::Address address{.container = {"iceberg.catalog.warehouse", location.container},
+                         .account = {"iceberg.catalog.warehouse", location.account},
+                         .url = {"iceberg.catalog.adls.connection-string", location.url()},
+                         .key = setting("iceberg.catalog.adls.auth.shared-key.account.key")};
+  // Despite its name, this is only an address in Iceberg's Java library.
+  const std::string connection = of_account("adls.connection-string.");
+  (connection.starts_with("http") ? address.url : address.connection_string) = {address.url.key, connection};
+  if (text_of(properties_, "adls.auth.shared-key.account.name", location.account) != location.account)
+    address.key.value.clear();
+  if (address.key.value.empty() && address.connection_string.value.empty()) {
+    address.signature = {"iceberg.catalog.adls.sas-token", of_account("adls.sas-token.")};
+    if (address.signature.value.empty()) address.token = text_of(properties_, "adls.token");
+  }
+  TRY_ASSIGN(address.link, link());
+  return azure::open_container(address, context_);
+}
+
+Storage::OpenedStore Storage::open_s3(const std::string& bucket) const {
+  TRY_ASSIGN(const s3::Link own_link, link());
   const bool is_aws = !properties_.contains("s3.endpoint");
   TRY_ASSIGN(
       s3::BucketConfig config,
@@ -111,38 +158,40 @@ Result<s3::BucketConfig> Storage::config_of(const std::string& bucket) const {
            setting("iceberg.catalog.s3.secret-access-key"),
            text_of(properties_, "s3.session-token"),
            lower_case(text_of(properties_, "s3.path-style-access", is_aws ? "false" : "true")) == "true",
-           {proxy},
+           own_link.http.proxy,
            tls_}));
   set_role(properties_, config.credentials);
-  config.http.body_bytes_max = kReadBytesMax;
-  config.retries = 3;
-  config.backoff_ms = 200;
+  config.link = own_link;
   const std::string encryption = lower_case(text_of(properties_, "s3.sse.type", "none")),
                     key = text_of(properties_, "s3.sse.key");
-  if (encryption == "none") return config;
-  if (encryption != "s3" && encryption != "kms")
+  if (encryption != "none" && encryption != "s3" && encryption != "kms")
     return connect::wrong_setting("iceberg.catalog.s3.sse.type", "expected none, s3 or kms");
-  config.object_headers = {{"x-amz-server-side-encryption", encryption == "s3" ? "AES256" : "aws:kms"}};
+  if (encryption != "none")
+    config.object_headers = {{"x-amz-server-side-encryption", encryption == "s3" ? "AES256" : "aws:kms"}};
   if (encryption == "kms" && !key.empty())
     config.object_headers.emplace_back("x-amz-server-side-encryption-aws-kms-key-id", key);
-  return config;
+  return {std::make_unique<s3::Bucket>(std::move(config), context_)};
 }
 
 Result<Storage::Place> Storage::place_of(std::string_view location) {
   const std::string canonical = canonical_location(location);
   std::string_view rest = canonical;
-  if (take_prefix(rest, "s3://")) {
+  if (const size_t scheme_end = rest.find("://"); scheme_end != std::string_view::npos && !rest.starts_with('/')) {
+    rest.remove_prefix(scheme_end + 3);
     const std::string bucket(take_until(rest, '/'));
-    if (!buckets_.contains(bucket)) {
-      TRY_ASSIGN(s3::BucketConfig config, config_of(bucket));
+    const std::string root = canonical.substr(0, scheme_end + 3) + bucket;
+    if (!buckets_.contains(root)) {
+      const std::optional<azure::Location> in_azure = azure::Location::parse(root);
+      if (!in_azure && !root.starts_with("s3://") && !root.starts_with("gs://")) return unknown_location(location);
+      TRY_ASSIGN(auto store, in_azure                    ? open_azure(*in_azure)
+                             : root.starts_with("gs://") ? open_google(bucket)
+                                                         : open_s3(bucket));
       if (buckets_.size() == kBucketsMax) buckets_.clear();
-      buckets_.try_emplace(bucket, std::move(config), context_);
+      buckets_[root] = std::move(store);
     }
-    return Place{&buckets_.at(bucket), std::string(rest)};
+    return Place{buckets_.at(root).get(), std::string(rest)};
   }
-  if (!rest.starts_with('/'))
-    return Error(ErrorCode::invalid_config,
-                 fmt::format("'{}' is neither in S3 nor in a local folder", bounded_text(location)));
+  if (!rest.starts_with('/')) return unknown_location(location);
   TRY_ASSIGN(std::string path, context_.allowed_path(rest));
   return Place{nullptr, std::move(path)};
 }

@@ -1,9 +1,10 @@
-// The files of a table: s3://BUCKET/NAME (also s3a and s3n), or a local path with or without file:. The catalog names
-// them, so each local path must pass the worker's allowed.paths. No file is written twice.
+// The files of a table: s3://BUCKET/NAME (also s3a and s3n), gs://BUCKET/NAME, an azure::Location, or a local path with
+// or without file:. The catalog names them, so each local path must pass the worker's allowed.paths. No file is written twice.
 //
 // Errors: not_found, unavailable() (also for a full disk), and others that fail the task.
 #pragma once
 
+#include "platform/connectors/azure/login.h"
 #include "platform/connectors/iceberg/format/metadata.h"
 #include "platform/connectors/s3/bucket.h"
 
@@ -26,7 +27,7 @@ class Storage {
 
   Storage(security::TlsConfig tls, connect::Context& context) : tls_(std::move(tls)), context_(context) {}
 
-  /// The keys of Iceberg's S3FileIO. They may change while files are open.
+  /// The keys of Iceberg's S3FileIO, GCSFileIO and ADLSFileIO. They may change while files are open.
   void configure(Properties properties);
   /// Whether the location can be used. Changes nothing.
   Status probe(const std::string& location);
@@ -41,17 +42,22 @@ class Storage {
 
  private:
   struct Place {
-    s3::Bucket* bucket;  // null for a local file
+    s3::CloudStore* bucket;  // null for a local file
     std::string name;
   };
 
   Result<Place> place_of(std::string_view location);
-  Result<s3::BucketConfig> config_of(const std::string& bucket) const;
+  using OpenedStore = Result<std::unique_ptr<s3::CloudStore>>;
+  s3::Setting setting(std::string_view key, std::string_view otherwise = "") const;
+  Result<s3::Link> link() const;
+  OpenedStore open_s3(const std::string& bucket) const;
+  OpenedStore open_google(const std::string& bucket) const;
+  OpenedStore open_azure(const azure::Location& location) const;
 
   const security::TlsConfig tls_;
   connect::Context& context_;
   Properties properties_;
-  std::map<std::string, s3::Bucket> buckets_;
+  std::map<std::string, std::unique_ptr<s3::CloudStore>> buckets_;  // by their locations
 };
 
 }  // namespace millrace::connectors::iceberg

@@ -50,12 +50,6 @@ void read_section(const std::string& path, std::initializer_list<std::string> ti
   }
 }
 
-Result<std::string> read_token(const std::string& path) {
-  const Result<std::string> text = io::read_local_file(path);
-  if (!text) return connect::unavailable("the token for AWS cannot be read: " + text.error().message);
-  return std::string(trim(*text));
-}
-
 /// `member` returns a part of the answer of `server` by its name.
 Result<ExpiringKey> key_in_answer(std::string_view server, const char* token_name, const auto& member) {
   const ExpiringKey found{{member("AccessKeyId"), member("SecretAccessKey"), member(token_name)},
@@ -150,7 +144,7 @@ class KeySearch {
     if (url.empty()) return ExpiringKey();
     const std::string file = io::environment_text("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
     TRY_ASSIGN(const std::string token,
-               file.empty() ? io::environment_text("AWS_CONTAINER_AUTHORIZATION_TOKEN") : read_token(file));
+               file.empty() ? io::environment_text("AWS_CONTAINER_AUTHORIZATION_TOKEN") : read_token_file(file));
     return fetch_key("the container's endpoint for credentials", url,
                      token.empty() ? http::Fields() : http::Fields{{"authorization", token}});
   }
@@ -225,7 +219,7 @@ class KeySearch {
       if (!role.external_id.empty()) request.body += "&ExternalId=" + http::percent_encode(role.external_id);
       sign(request, sts, "", {}, key, context_.wall_ms());
     } else {
-      TRY_ASSIGN(const std::string token, read_token(token_file));
+      TRY_ASSIGN(const std::string token, read_token_file(token_file));
       request.body += "&WebIdentityToken=" + http::percent_encode(token);
     }
     const Result<http::Response> response =

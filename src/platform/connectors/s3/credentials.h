@@ -6,7 +6,7 @@
 #pragma once
 
 #include "platform/connect/api/plugin.h"
-#include "platform/connectors/s3/signature.h"
+#include "platform/connectors/s3/cloud_store.h"
 
 namespace millrace::connectors::s3 {
 
@@ -16,11 +16,6 @@ std::string worker_endpoint_url(std::string_view service);
 bool is_aws_region(const std::string& region);
 /// "SERVICE.REGION.amazonaws.com".
 std::string aws_host(std::string_view service, std::string_view region);
-
-/// True if there is a proxy, unless it only carries a tunnel whose TLS the settings have not changed.
-inline bool proxy_could_read(const Endpoint& endpoint, const http::ClientConfig& client) {
-  return !client.proxy.url.empty() && (endpoint.scheme != "https" || client.tls != security::TlsConfig());
-}
 
 struct Role {
   std::string arn{};  ///< empty for none

@@ -1,4 +1,4 @@
-// The settings of the S3 sink. The sinks for HDFS and Google Cloud Storage share kObjectOptions.
+// The settings of the S3 sink. The sinks for the other stores share kObjectOptions.
 #pragma once
 
 #include "platform/connectors/joined_options.h"

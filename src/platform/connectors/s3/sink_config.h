@@ -1,4 +1,4 @@
-// The settings of a sink for S3, HDFS or Google Cloud Storage, in the form in which its task uses them.
+// The settings of a sink for a cloud store or HDFS, in the form in which its task uses them.
 #pragma once
 
 #include "platform/connectors/s3/format.h"

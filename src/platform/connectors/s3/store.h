@@ -1,4 +1,4 @@
-// Where the task of sink.cc puts its objects: a bucket, or HDFS.
+// Where the task of sink.cc puts its objects: a cloud store (cloud_store.h), or HDFS.
 //
 // Errors: unavailable() if the store does not answer, is overloaded or has lost an upload; all others fail the task.
 #pragma once
@@ -15,8 +15,11 @@ inline constexpr size_t kPartBytesMin = 5 << 20;
 struct Upload {
   std::string object{};
   std::string id{};                  ///< in HDFS, the temporary file
-  std::vector<std::string> etags{};  ///< for a bucket
-  uint64_t bytes = 0;                ///< for HDFS
+  std::vector<std::string> etags{};  ///< a cloud store's name for each part
+  uint64_t bytes = 0;                ///< that HDFS or Google has got
+  // For Google.
+  std::string unsent{};
+  uint32_t checksum = 0;  ///< CRC-32C of all parts
 };
 
 class Store {

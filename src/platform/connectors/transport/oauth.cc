@@ -7,6 +7,7 @@
 
 #include "base/strings/json_string.h"
 #include "base/strings/text.h"
+#include "io/local_file.h"
 #include "platform/connectors/transport/http_caller.h"
 #include "platform/serde/json/document.h"
 #include "security/crypto.h"
@@ -37,16 +38,18 @@ Bytes rsa_signature(const std::string& key_pem, std::string_view text) {
 }
 
 /// RFC 6749, section 5.2. The rest of the answer is left out, because it could hold a token.
-Error refused_grant(int status, const serde::Json& answer) {
-  std::string message = fmt::format("the token endpoint did not return a token: HTTP {}", status);
+Error refused_grant(const OAuthGrant& grant, int status, const serde::Json& answer) {
+  std::string message = fmt::format("{} did not return a token: HTTP {}", grant.endpoint_name, status);
   for (const char* member : {"error", "error_description"}) {
     if (const auto text = serde::string_member(answer, member)) message += ": " + bounded_text(*text);
   }
   // These can come with the status 400. The last two are Salesforce's.
   constexpr std::string_view kPassing[] = {"server_error", "temporarily_unavailable", "rate_limit_exceeded",
                                            "unknown_error"};
+  // A metadata server answers so while it is being updated.
+  const bool is_updating = grant.method == "GET" && (status == 404 || status == 410);
   const bool is_transient =
-      is_transient_status(status) || std::ranges::count(kPassing, serde::text_member(answer, "error")) > 0;
+      is_updating || is_transient_status(status) || std::ranges::count(kPassing, serde::text_member(answer, "error")) > 0;
   return is_transient ? connect::unavailable(message) : Error(ErrorCode::permission_denied, message);
 }
 
@@ -113,7 +116,7 @@ Result<http::Response> OAuthTokens::send(const http::Client& client, http::Clien
 Result<std::string> OAuthTokens::token(const http::Client& client) {
   if (has_token()) return token_;
   const int64_t now_ms = context_.wall_ms();
-  http::ClientRequest request{.method = "POST",
+  http::ClientRequest request{.method = grant_.method,
                               .url = grant_.token_url,
                               .content_type = "application/x-www-form-urlencoded",
                               .headers = grant_.headers,
@@ -128,12 +131,13 @@ Result<std::string> OAuthTokens::token(const http::Client& client) {
       request.body +=
           fmt::format("{}{}={}", request.body.empty() ? "" : "&", name, http::percent_encode(value));
   }
+  if (grant_.complete) TRY(grant_.complete(request, client, context_));
   const Result<http::Response> response = client.send(request);
-  if (!response) return transport_error(response.error(), "the token endpoint");
+  if (!response) return transport_error(response.error(), grant_.endpoint_name);
   const Result<serde::Json> answer = serde::parse_json(response->body, {.bytes_max = 1 << 20});
-  if (!answer) return refused_grant(response->status, nullptr);
+  if (!answer) return refused_grant(grant_, response->status, nullptr);
   token_ = response->status / 100 == 2 ? serde::text_member(*answer, grant_.token_member) : "";
-  if (token_.empty()) return refused_grant(response->status, *answer);
+  if (token_.empty()) return refused_grant(grant_, response->status, *answer);
   answer_ = response->body;
   // Some endpoints give the lifetime as text. Without one, a 401 shows that the token has expired.
   const int64_t seconds = serde::integer_member(*answer, "expires_in")
@@ -144,6 +148,12 @@ Result<std::string> OAuthTokens::token(const http::Client& client) {
 
 std::string OAuthTokens::granted(std::string_view member) const {
   return serde::text_member(serde::parse_json_or_null(answer_), member);
+}
+
+Result<std::string> read_token_file(const std::string& path) {
+  const Result<std::string> text = io::read_local_file(path);
+  if (!text) return connect::unavailable("the file with the token cannot be read: " + text.error().message);
+  return std::string(trim(*text));
 }
 
 std::string basic_login(const std::string& user, const std::string& password) {

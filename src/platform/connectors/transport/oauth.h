@@ -22,6 +22,10 @@ struct OAuthGrant {
   http::Fields headers{};
   std::optional<JwtAssertion> assertion{};  ///< adds `grant_type` and `assertion` to the form
   std::string token_member = "access_token";
+  std::string method = "POST";
+  /// Optional: changes each request before it is sent, for a proof that can change or needs a request of its own.
+  std::function<Status(http::ClientRequest&, const http::Client&, connect::RequestContext&)> complete{};
+  std::string endpoint_name = "the token endpoint";  ///< for messages
 
   /// RFC 6749, section 4.4. The id and the secret are in the form, or with `as_basic_login` in a header.
   static OAuthGrant client_credentials(std::string token_url, const std::string& id,
@@ -57,6 +61,9 @@ class OAuthTokens {
   std::string answer_;
   int64_t renew_at_ms_ = 0;
 };
+
+/// The text of a file into which the platform writes a short-lived token. Error: unavailable().
+Result<std::string> read_token_file(const std::string& path);
 
 /// The value of the header Authorization for a basic login (RFC 7617).
 std::string basic_login(const std::string& user, const std::string& password);

@@ -42,6 +42,12 @@ Status parse_history(const Json& json, const std::string& branch, std::string_vi
     out.snapshots[id] = {id, integer_member(snapshot, "parent-snapshot-id"),
                          integer_member(snapshot, "timestamp-ms").value_or(INT64_MAX),
                          string_member(snapshot, "manifest-list").value_or("")};
+    constexpr size_t kFixedBytes = 400, kMemberBytes = 8;
+    size_t& bytes = out.snapshots[id].bytes = kFixedBytes;
+    for (const auto& [key, value] : members_of(serde::find_member(snapshot, "summary"))) {
+      // The offsets are JSON in a string, so some of their characters are escaped.
+      if (value.is_string()) bytes += kMemberBytes + key.size() + value.get_ref<const std::string&>().size() * 5 / 4;
+    }
     sources[id] = &snapshot;
   }
   if (const int64_t current = integer_member(json, "current-snapshot-id").value_or(-1); current != -1)

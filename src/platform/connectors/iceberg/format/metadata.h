@@ -26,6 +26,7 @@ struct Snapshot {
   std::optional<int64_t> parent{};
   int64_t timestamp_ms = 0;
   std::string manifest_list{};
+  size_t bytes = 0;  ///< about what it adds to the metadata
 };
 
 /// The members of a snapshot's summary that have Metadata::offsets and Metadata::checksums.
