@@ -21,12 +21,12 @@ data:
   manifest.yaml: {{ toPrettyJson $manifest | b64enc }}
 ---
 {{ include "millrace.job" (list . "drain" "pre-upgrade,pre-rollback" 0 0) }}
-      {{- include "millrace.pod" (dict "root" . "values" $jobs "passwords" (list "admin") "account" "-jobs" "optional" true) | nindent 6 }}
+      {{- include "millrace.pod" (dict "root" . "values" $jobs "passwords" (list "admin") "account" (print (include "millrace.name" .) "-jobs") "api" true "optional" true) | nindent 6 }}
       containers:
         {{- include "millrace.container" (dict "root" . "values" $jobs "name" "drain" "admin" true "api" true "env" $env) | nindent 8 }}
 ---
 {{ include "millrace.job" (list . "provision" "post-install,post-upgrade" 0 2) }}
-      {{- include "millrace.pod" (dict "root" . "values" $jobs "passwords" (list "admin") "account" "-jobs") | nindent 6 }}
+      {{- include "millrace.pod" (dict "root" . "values" $jobs "passwords" (list "admin") "account" (print (include "millrace.name" .) "-jobs") "api" true) | nindent 6 }}
         - {name: manifest, secret: {secretName: {{ $name }}-manifest}}
         - name: users
           projected:
@@ -42,7 +42,7 @@ data:
           args: [{{ range .Values.apply.prune }}"--prune={{ . }}", {{ end }}{{ if .Values.apply.deleteRecords }}"--delete-records"{{ end }}]
 ---
 {{ include "millrace.job" (list . "rollback" "post-rollback" 0 2) }}
-      {{- include "millrace.pod" (dict "root" . "values" $jobs "passwords" (list "admin") "account" "-jobs") | nindent 6 }}
+      {{- include "millrace.pod" (dict "root" . "values" $jobs "passwords" (list "admin") "account" (print (include "millrace.name" .) "-jobs") "api" true) | nindent 6 }}
       containers:
         {{- include "millrace.container" (dict "root" . "values" $jobs "name" "provision" "admin" true "api" true "env" $env) | nindent 8 }}
 ---

@@ -4,7 +4,7 @@
 {{- $createsCredentials := not .Values.credentials.existingSecret }}
 {{- if or $createsCertificate $createsCredentials }}
 {{ include "millrace.job" (list . "secrets" "pre-install,pre-upgrade,pre-rollback" 1 2) }}
-      {{- include "millrace.pod" (dict "root" . "values" .Values.jobs "passwords" (list "admin") "account" "-jobs" "optional" true) | nindent 6 }}
+      {{- include "millrace.pod" (dict "root" . "values" .Values.jobs "passwords" (list "admin") "account" (print (include "millrace.name" .) "-jobs") "api" true "optional" true) | nindent 6 }}
         - {name: ca, secret: {secretName: {{ $name }}-ca, optional: true}}
       containers:
         {{- /* With the label app.kubernetes.io/instance, Argo CD would prune the Secrets. */}}

@@ -316,7 +316,7 @@ def test_the_sink_for_google_on_minio(sink, bucket):
     }
     own |= {"topics": "t", "store.url": bucket.store.url, "gcs.bucket.name": bucket.name, "flush.size": 2}
     settings = sink.connect.example("GcsSinkConnector") | own
-    assert "exactly one" in sink.refusal(settings, {"gcs.credentials.json": "{}"})
+    assert "at most one" in sink.refusal(settings, {"gcs.credentials.json": "{}"})
     assert "gcs.bucket.name: HTTP 404" in sink.refusal(settings, {"gcs.bucket.name": "missing"})
     sink.produce([{"n": n} for n in range(3)])
     sink.create(settings, {"gcs.compression.type": "gzip", "rotate.interval.ms": -1})

@@ -1,4 +1,4 @@
-"""Where the S3 sink finds credentials, and where it sends them. MinIO has STS; a script plays AWS's other services and Google."""
+"""Where the S3 sink finds credentials, and where it sends them. MinIO has STS; a script plays AWS's other services."""
 
 import datetime
 import itertools
@@ -8,9 +8,8 @@ import time
 
 import pytest
 
-from lib.certificates import Identity
 from lib.targets.object_stores import KEY, SECRET, SecureMinIO
-from lib.targets.scripted import Proxy, Scripted, verified_claims
+from lib.targets.scripted import Proxy, Scripted
 
 pytestmark = [pytest.mark.object_stores, pytest.mark.clients("object-stores")]
 S3 = {"connector.class": "S3SinkConnector", "s3.bucket.name": "lake", "format.class": "json", "flush.size": 1}
@@ -161,20 +160,3 @@ def test_a_tunnel_through_a_proxy(sink):
         sink.create(settings, bucket.settings, {"s3.proxy.user": "me", "s3.proxy.password": "secret"})
         sink.await_committed(1)
         assert list(bucket.objects().values()) == [b"0\n"] and set(proxy.targets) == {f"127.0.0.1:{store.port}"}
-
-
-def test_google_with_the_key_of_a_service_account(sink, folder):
-    with Scripted(lambda _: (200, b"")) as google:
-        key = Identity(folder, "account", rsa=True).key
-        account = {"type": "service_account", "client_email": "sink@example.com", "token_uri": google.url + "/token"}
-        (folder / "key.json").write_text(json.dumps({**account, "private_key": key.read_text()}))
-        settings = {"connector.class": "GcsSinkConnector", "store.url": google.url, "gcs.bucket.name": "lake"}
-        settings |= {"format.class": "json", "flush.size": 1, "gcs.credentials.path": folder / "key.json"}
-        assert "allowed.paths" in sink.refusal(settings, {"gcs.credentials.path": "/etc/passwd"})
-        sink.create_topic(sink.topic)
-        sink.create(settings)
-        store_one(sink)
-        google.tokens.clear()
-        store_one(sink)
-    assert verified_claims(google.grants[0], key)["scope"].endswith("/devstorage.read_write")
-    assert [request.body for request in google.requests if request.method == "PUT"] == ["0\n", "1\n"]

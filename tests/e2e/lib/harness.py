@@ -25,14 +25,20 @@ BINARY = os.environ.get("MILLRACE_BIN") or str(ROOT / "build/release/millrace")
 OWN_ENVIRONMENT = {
     k: v
     for k, v in os.environ.items()
-    if not k.startswith(("MILLRACE_", "KAFKA_", "SCHEMA_REGISTRY_", "AWS_")) and k != "CLUSTER_ID"
+    if not k.startswith(("MILLRACE_", "KAFKA_", "SCHEMA_REGISTRY_", "AWS_", "AZURE_", "GOOGLE_", "IDENTITY_")) and k != "CLUSTER_ID"
 } | {"MILLRACE_PROFILE": ""}  # not the cluster that the developer has chosen
 OWN_ENVIRONMENT["XDG_STATE_HOME"] = "/dev/null"  # a node records its data directories there
-# A worker under test must not find the AWS credentials of the developer or of the machine.
+# A worker under test must not find the cloud credentials of the developer or of the machine, nor reach a cloud.
 OWN_ENVIRONMENT |= {
     "AWS_EC2_METADATA_DISABLED": "true",
     "AWS_CONFIG_FILE": "/nonexistent",
     "AWS_SHARED_CREDENTIALS_FILE": "/nonexistent",
+    "AZURE_AUTHORITY_HOST": "http://127.0.0.1:1",
+    "AZURE_POD_IDENTITY_AUTHORITY_HOST": "http://127.0.0.1:1",
+    "AZURE_STORAGE_SERVICE_ENDPOINT": "http://127.0.0.1:1",
+    "CLOUDSDK_CONFIG": "/nonexistent",
+    "GCE_METADATA_HOST": "127.0.0.1:1",
+    "STORAGE_EMULATOR_HOST": "http://127.0.0.1:1",
 }
 
 PRODUCE, FETCH, LIST_OFFSETS, METADATA = 0, 1, 2, 3

@@ -15,7 +15,6 @@ from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 
 from lib.harness import BINARY, Broker, assert_becomes, eventually
 from lib.protocol.messages import ask, errors, found
-from lib.targets import object_stores
 
 LATEST, EARLIEST, MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING = range(-1, -7, -1)
 FAST = [
@@ -41,14 +40,7 @@ def in_folder(path):
 
 
 def in_bucket(bucket):
-    return [
-        f"remote.log.storage.url=s3://{bucket.name}/some/prefix",
-        f"remote.log.storage.endpoint={bucket.store.url}",
-        f"remote.log.storage.region={object_stores.REGION}",
-        f"remote.log.storage.access.key.id={object_stores.KEY}",
-        f"remote.log.storage.secret.access.key={object_stores.SECRET}",
-        *FAST,
-    ]
+    return [*bucket.broker_settings, *FAST]
 
 
 def listed(node, topic, timestamp, partition=0):

@@ -188,6 +188,11 @@ def install_confluent_go():
     once(target.name, source.iterdir(), target, body)
 
 
+def install_fake_gcs():
+    source, target = SOURCES / "servers/fake-gcs", BUILD / "fake-gcs-server"
+    once(target.name, source.iterdir(), target, lambda: go_build(source, target, "github.com/fsouza/fake-gcs-server"))
+
+
 def install_registry_clients():
     install_python()
     install_npm("registry")
@@ -365,6 +370,9 @@ INSTALLERS = {client.name: client.install for client in CLIENTS} | {
     "sqlglot": lambda: install_wheels("sqlglot"),
     "iceberg": install_iceberg,
     "object-stores": lambda: install_conda("object-stores"),
+    "azurite": lambda: install_npm("azurite", SOURCES / "servers/azurite"),
+    "fake-gcs": install_fake_gcs,
+    "helm": lambda: install_conda("helm"),
     "kubernetes": install_kubernetes,
     "mysql-8": lambda: install_conda("mysql-8"),
     "mysql-9": lambda: install_conda("mysql-9"),

@@ -73,6 +73,13 @@ class Bucket:
             "aws.access.key.id": KEY,
             "aws.secret.access.key": SECRET,
         }
+        self.broker_settings = [
+            f"remote.log.storage.url=s3://{name}/some/prefix",
+            f"remote.log.storage.endpoint={store.url}",
+            f"remote.log.storage.region={REGION}",
+            f"remote.log.storage.access.key.id={KEY}",
+            f"remote.log.storage.secret.access.key={SECRET}",
+        ]
 
     def call(self, method, name="", query=None):
         status, body = self.store.call(method, f"/{self.name}/{name}" if name else f"/{self.name}", query)
@@ -91,6 +98,9 @@ class Bucket:
 
     def read(self, name):
         return self.call("GET", name)
+
+    def touch(self, name):
+        self.call("PUT", name)
 
     def objects(self):
         return {name: self.read(name) for name in self.names()}
