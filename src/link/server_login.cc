@@ -176,7 +176,8 @@ std::vector<security::ScramCredential> ServerLogin::stored_passwords() const {
   std::vector<security::ScramCredential> found;
   for (const security::ScramMechanism mechanism : security::kScramMechanisms) {
     if (scram_of(mechanism_->mechanism).value_or(mechanism) != mechanism) continue;
-    if (auto credential = gate_.credentials_->scram(revocable_name_, mechanism)) found.push_back(std::move(*credential));
+    if (auto credential = gate_.credentials_->scram(revocable_name_, mechanism))
+      found.push_back(std::move(*credential));
   }
   return found;
 }
@@ -187,7 +188,8 @@ void ServerLogin::check_revoked() {
     if (!is_stored_user(revocable_name_)) return drop("the user was deleted");
     // The connection closes at its next request, so a user who changes its own password still gets the response.
     const std::vector<security::ScramCredential> present = stored_passwords();
-    if (!std::ranges::all_of(passwords_, [&](const auto& old) { return std::ranges::contains(present, old); }))
+    if (!std::ranges::all_of(passwords_,
+                             [&](const auto& old) { return std::ranges::contains(present, old); }))
       session_end_ms_ = gate_.clock_.now().mono_ms;
     return;
   }

@@ -982,8 +982,7 @@ constexpr OptionDef kListedOptions[] = {
      .doc = "The key for server-side encryption with KMS."},
     {.name = "remote.log.storage.ssl.truststore.location",
      .type = ConfigType::string,
-     .doc =
-         "A PEM file with the certificate authorities of the store. The default is those of the system."},
+     .doc = "A PEM file with the certificate authorities of the store. The default is those of the system."},
     {.name = "remote.log.storage.system.enable",
      .type = ConfigType::boolean,
      .default_value = "false",
@@ -991,7 +990,8 @@ constexpr OptionDef kListedOptions[] = {
     {.name = "remote.log.storage.url",
      .type = ConfigType::string,
      .doc = "The object store for backups and tiered storage: s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, "
-            "az://CONTAINER/PREFIX, or file:///DIRECTORY for an existing folder. All brokers must use the same store."},
+            "az://CONTAINER/PREFIX, or file:///DIRECTORY for an existing folder. All brokers must use the "
+            "same store."},
     {.name = "remote.log.upload.interval.ms",
      .type = ConfigType::int64,
      .default_value = "3600000",

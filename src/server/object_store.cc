@@ -86,14 +86,16 @@ s3::Setting store_setting(const ServerConfig& config, std::string_view key) {
 
 s3::Link store_link(const ServerConfig& config) {
   s3::Link link{.retries = 2, .backoff_ms = 100};
-  link.http.tls.truststore_location = store_setting(config, "remote.log.storage.ssl.truststore.location").value;
+  link.http.tls.truststore_location =
+      store_setting(config, "remote.log.storage.ssl.truststore.location").value;
   link.http.use_proxy = true;
   link.http.body_bytes_max = tier::kRangeBytesMax;
   link.http.stall_seconds_max = kStoreStallSeconds;
   return link;
 }
 
-OpenedCloudStore open_google(const ServerConfig& config, const StoreUrl& url, connect::RequestContext& context) {
+OpenedCloudStore open_google(const ServerConfig& config, const StoreUrl& url,
+                             connect::RequestContext& context) {
   gcs::Address address{.bucket = {kStoreUrl, url.bucket},
                        .url = store_setting(config, "remote.log.storage.endpoint"),
                        .credentials = store_setting(config, "remote.log.storage.gcs.credentials.file"),
@@ -101,21 +103,24 @@ OpenedCloudStore open_google(const ServerConfig& config, const StoreUrl& url, co
                        .is_from_operator = true};
   if (!address.credentials.value.empty()) {
     Result<std::string> json = io::read_text_file(address.credentials.value);
-    if (!json || json->empty()) return connect::wrong_setting(address.credentials.key, "the file cannot be read");
+    if (!json || json->empty())
+      return connect::wrong_setting(address.credentials.key, "the file cannot be read");
     address.credentials.value = std::move(*json);
   }
   return gcs::open_bucket(address, context);
 }
 
-OpenedCloudStore open_azure(const ServerConfig& config, const StoreUrl& url, connect::RequestContext& context) {
-  azure::Address address{.container = {kStoreUrl, url.bucket},
-                         .account = store_setting(config, "remote.log.storage.azure.account"),
-                         .url = store_setting(config, "remote.log.storage.endpoint"),
-                         .key = store_setting(config, "remote.log.storage.azure.account.key"),
-                         .signature = store_setting(config, "remote.log.storage.azure.sas.token"),
-                         .connection_string = store_setting(config, "remote.log.storage.azure.connection.string"),
-                         .link = store_link(config),
-                         .is_from_operator = true};
+OpenedCloudStore open_azure(const ServerConfig& config, const StoreUrl& url,
+                            connect::RequestContext& context) {
+  azure::Address address{
+      .container = {kStoreUrl, url.bucket},
+      .account = store_setting(config, "remote.log.storage.azure.account"),
+      .url = store_setting(config, "remote.log.storage.endpoint"),
+      .key = store_setting(config, "remote.log.storage.azure.account.key"),
+      .signature = store_setting(config, "remote.log.storage.azure.sas.token"),
+      .connection_string = store_setting(config, "remote.log.storage.azure.connection.string"),
+      .link = store_link(config),
+      .is_from_operator = true};
   if (url.location) {
     if (!address.account.value.empty() && address.account.value != url.location->account)
       return connect::wrong_setting(address.account.key, "the URL of the store names another account");
@@ -157,15 +162,20 @@ Result<StoreUrl> parse_store_url(const std::string& text) {
   using enum StoreUrl::Cloud;
   std::string_view rest = text;
   const std::string_view scheme = take_until(rest, ':');
-  StoreUrl url{.cloud = scheme == "s3" ? amazon : scheme == "gs" ? google : microsoft,
+  StoreUrl url{.cloud = scheme == "s3"   ? amazon
+                        : scheme == "gs" ? google
+                                         : microsoft,
                .location = azure::Location::parse(text)};
   if (!take_prefix(rest, "//") || (url.cloud == microsoft && scheme != "az" && !url.location))
     return connect::wrong_setting(
-        kStoreUrl, "expected s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER/PREFIX or file:///DIRECTORY");
+        kStoreUrl,
+        "expected s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER/PREFIX or file:///DIRECTORY");
   url.bucket = take_until(rest, '/');
   while (!rest.empty()) {
     const std::string_view part = take_until(rest, '/');
-    const auto is_plain = [](unsigned char c) { return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.'; };
+    const auto is_plain = [](unsigned char c) {
+      return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.';
+    };
     if (part.empty() || part.starts_with('.') || !std::ranges::all_of(part, is_plain))
       return connect::wrong_setting(kStoreUrl,
                                     "each folder of the prefix must consist of letters, digits, '-', '_' and "
@@ -179,13 +189,17 @@ Result<StoreUrl> parse_store_url(const std::string& text) {
 Status check_keys_fit(const ServerConfig& config, StoreUrl::Cloud cloud) {
   using enum StoreUrl::Cloud;
   constexpr std::pair<std::string_view, StoreUrl::Cloud> kOwners[] = {
-      {"remote.log.storage.access.key.id", amazon},        {"remote.log.storage.sse", amazon},
-      {"remote.log.storage.sse.kms.key.id", amazon},       {"remote.log.storage.gcs.credentials.file", google},
-      {"remote.log.storage.azure.account.key", microsoft}, {"remote.log.storage.azure.sas.token", microsoft},
+      {"remote.log.storage.access.key.id", amazon},
+      {"remote.log.storage.sse", amazon},
+      {"remote.log.storage.sse.kms.key.id", amazon},
+      {"remote.log.storage.gcs.credentials.file", google},
+      {"remote.log.storage.azure.account.key", microsoft},
+      {"remote.log.storage.azure.sas.token", microsoft},
       {"remote.log.storage.azure.connection.string", microsoft}};
   for (const auto& [key, owner] : kOwners) {
     if (owner != cloud && !store_setting(config, key).value.empty())
-      return connect::wrong_setting(key, fmt::format("this key is for another kind of store than {} names", kStoreUrl));
+      return connect::wrong_setting(
+          key, fmt::format("this key is for another kind of store than {} names", kStoreUrl));
   }
   return {};
 }

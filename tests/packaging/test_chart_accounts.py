@@ -3,7 +3,6 @@
 import json
 
 import pytest
-import yaml
 
 from lib import zoo
 from lib.harness import ROOT
@@ -15,7 +14,9 @@ def rendered(values):
     """The objects by kind and name."""
     zoo.install("helm")
     command = [zoo.BUILD / "helm/bin/helm", "template", "millrace", ROOT / "packaging/helm", "--values", "-"]
-    return {(each["kind"], each["metadata"]["name"]): each for each in yaml.safe_load_all(zoo.run(command, input=json.dumps(values))) if each}
+    text = zoo.run(command, input=json.dumps(values))
+    objects = map(json.loads, zoo.run([zoo.BUILD / "helm/bin/yq", "-o=json", "-I=0"], input=text).splitlines())
+    return {(each["kind"], each["metadata"]["name"]): each for each in objects if each}
 
 
 def test_the_brokers_and_connect_have_accounts_of_their_own():

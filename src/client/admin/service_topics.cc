@@ -15,12 +15,14 @@ namespace {
 
 /// The formats are those of Confluent's registry and of Kafka Connect.
 bool is_service_record(std::string_view key, std::string_view value) {
-  constexpr auto kKeyStarts = std::to_array<std::string_view>(
-      {R"({"keytype":")", "status-connector-", "status-task-", "status-topic-", "target-state-", "tasks-fencing-"});
+  constexpr auto kKeyStarts =
+      std::to_array<std::string_view>({R"({"keytype":")", "status-connector-", "status-task-",
+                                       "status-topic-", "target-state-", "tasks-fencing-"});
   const bool is_offset = key.starts_with("[\"") && key.contains("\",{") && key.ends_with("}]");
-  const bool is_config = (key.starts_with("connector-") && (value.empty() || value.starts_with(R"({"properties")"))) ||
-                         (key.starts_with("commit-") && value.starts_with(R"({"tasks")")) ||
-                         (key == "session-key" && value.contains("algorithm"));
+  const bool is_config =
+      (key.starts_with("connector-") && (value.empty() || value.starts_with(R"({"properties")"))) ||
+      (key.starts_with("commit-") && value.starts_with(R"({"tasks")")) ||
+      (key == "session-key" && value.contains("algorithm"));
   return is_offset || is_config ||
          std::ranges::any_of(kKeyStarts, [key](std::string_view start) { return key.starts_with(start); });
 }
@@ -36,11 +38,12 @@ Result<std::optional<bool>> starts_with_service_record(Session& session, const T
     TRY_ASSIGN(const std::optional<record::BatchView> batch, batches.next());
     if (!batch) return std::optional<bool>();
     if (batch->is_control()) continue;
-    TRY_ASSIGN(const FetchedBatch found, FetchedBatch::read(where, *batch, start, codecs, kInflatedBytesMax, 1));
+    TRY_ASSIGN(const FetchedBatch found,
+               FetchedBatch::read(where, *batch, start, codecs, kInflatedBytesMax, 1));
     if (found.records.empty()) continue;
     const FetchedRecord& first = found.records.front();
-    return std::optional(
-        is_service_record(as_text(first.key.value_or(ByteView())), as_text(first.value.value_or(ByteView()))));
+    return std::optional(is_service_record(as_text(first.key.value_or(ByteView())),
+                                           as_text(first.value.value_or(ByteView()))));
   }
 }
 

@@ -37,14 +37,17 @@ bool can_only_be_milliseconds(serde::Value value) {
 Status check_scalar(ColumnDoubts::Kind kind, connect::Datum datum) {
   using enum ColumnDoubts::Kind;
   if (kind == integer && has_fraction(datum.value))
-    return Error(ErrorCode::invalid_record,
-                 "the number has a fraction, which its column would drop; give the column a type with fractions");
+    return Error(
+        ErrorCode::invalid_record,
+        "the number has a fraction, which its column would drop; give the column a type with fractions");
   if (kind == fraction) return check_not_base64_decimal(datum);
-  if (kind == none || kind == integer || !is_plain_number(datum) || (kind == milliseconds && can_only_be_milliseconds(datum.value)))
+  if (kind == none || kind == integer || !is_plain_number(datum) ||
+      (kind == milliseconds && can_only_be_milliseconds(datum.value)))
     return {};
-  return Error(ErrorCode::invalid_record,
-               "this number for a time has no unit that the sink knows; send a logical type or ISO 8601, for example "
-               "with the transform TimestampConverter");
+  return Error(
+      ErrorCode::invalid_record,
+      "this number for a time has no unit that the sink knows; send a logical type or ISO 8601, for example "
+      "with the transform TimestampConverter");
 }
 
 }  // namespace
@@ -65,7 +68,8 @@ Status ColumnDoubts::check(connect::Datum datum) const {
   for (size_t i = 0; i < given.size(); ++i) {
     const connect::Member field = given[i];
     const std::string folded = ignores_case ? lower_case(field.name) : std::string();
-    const auto column = std::ranges::find(members, ignores_case ? std::string_view(folded) : field.name, &ColumnDoubts::name);
+    const auto column =
+        std::ranges::find(members, ignores_case ? std::string_view(folded) : field.name, &ColumnDoubts::name);
     if (column == members.end()) continue;
     if (const Status checked = column->check(field.datum); !checked.ok())
       return serde::in_field(bounded_text(field.name), checked.error());

@@ -69,7 +69,7 @@ class Connection final : private io::StreamHandler {
   io::TimerId delivery_timer_ = 0;
   bool closing_ = false;
   bool lingering_ = false;  // see close_after_response()
-  bool dropped_ = false;  // closed without a flush
+  bool dropped_ = false;    // closed without a flush
 };
 
 }  // namespace millrace::http

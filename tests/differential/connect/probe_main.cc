@@ -41,7 +41,8 @@ class Probe {
       for (size_t i = 0; i < request[2].items().size(); i += 2)
         settings.emplace(request[2][i].as_string(), request[2][i + 1].as_string());
       // Java changes nothing where a name is missing.
-      for (const std::string_view hiding : {"MaskField", "ReplaceField", "DropHeaders", "Cast", "TimestampConverter"}) {
+      for (const std::string_view hiding :
+           {"MaskField", "ReplaceField", "DropHeaders", "Cast", "TimestampConverter"}) {
         if (request[1].as_string().contains(hiding)) settings.emplace("optional", "*");
       }
       plugins_ = std::make_unique<BuiltInPlugins>();

@@ -46,7 +46,9 @@ class Cloud(Scripted):
 
     def environment(self):
         names = ["AZURE_AUTHORITY_HOST", "AZURE_POD_IDENTITY_AUTHORITY_HOST", "AZURE_STORAGE_SERVICE_ENDPOINT"]
-        return dict.fromkeys([*names, "STORAGE_EMULATOR_HOST"], self.url) | {"GCE_METADATA_HOST": self.url.removeprefix("http://")}
+        return dict.fromkeys([*names, "STORAGE_EMULATOR_HOST"], self.url) | {
+            "GCE_METADATA_HOST": self.url.removeprefix("http://")
+        }
 
 
 @pytest.fixture

@@ -55,7 +55,9 @@ def test_the_secrets_of_azure(sink, azurite, login):
         "key of the worker": {},
     }[login]
     if not own:
-        sink.kill_and_start(AZURE_STORAGE_ACCOUNT=ACCOUNT, AZURE_STORAGE_KEY=ACCOUNT_KEY, AZURE_STORAGE_SERVICE_ENDPOINT=bucket.url)
+        sink.kill_and_start(
+            AZURE_STORAGE_ACCOUNT=ACCOUNT, AZURE_STORAGE_KEY=ACCOUNT_KEY, AZURE_STORAGE_SERVICE_ENDPOINT=bucket.url
+        )
     sink.produce([b"one"])
     sink.create(bucket.place, BYTES, {"flush.size": 1}, own)
     sink.await_committed(1)

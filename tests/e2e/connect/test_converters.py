@@ -117,7 +117,9 @@ def test_each_reads_the_records_of_the_other(platform):
 
 
 def test_protobuf_keeps_a_null(platform, folder):
-    (db := Sqlite(folder / "shop.db")).run("CREATE TABLE t (id INTEGER PRIMARY KEY, n int); INSERT INTO t VALUES (1, NULL), (2, 0)")
+    (db := Sqlite(folder / "shop.db")).run(
+        "CREATE TABLE t (id INTEGER PRIMARY KEY, n int); INSERT INTO t VALUES (1, NULL), (2, 0)"
+    )
     protobuf = {"value.converter": "ProtobufConverter"}
     source = {"connector.class": "JdbcSource", "table.whitelist": "t", **db.login(), **protobuf}
     platform.worker.create("in", source)

@@ -25,7 +25,8 @@ BINARY = os.environ.get("MILLRACE_BIN") or str(ROOT / "build/release/millrace")
 OWN_ENVIRONMENT = {
     k: v
     for k, v in os.environ.items()
-    if not k.startswith(("MILLRACE_", "KAFKA_", "SCHEMA_REGISTRY_", "AWS_", "AZURE_", "GOOGLE_", "IDENTITY_")) and k != "CLUSTER_ID"
+    if not k.startswith(("MILLRACE_", "KAFKA_", "SCHEMA_REGISTRY_", "AWS_", "AZURE_", "GOOGLE_", "IDENTITY_"))
+    and k != "CLUSTER_ID"
 } | {"MILLRACE_PROFILE": ""}  # not the cluster that the developer has chosen
 OWN_ENVIRONMENT["XDG_STATE_HOME"] = "/dev/null"  # a node records its data directories there
 # A worker under test must not find the cloud credentials of the developer or of the machine, nor reach a cloud.

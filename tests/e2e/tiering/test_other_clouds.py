@@ -25,7 +25,9 @@ def bucket(store, monkeypatch):
 
 
 def tool(broker, *words):
-    done = subprocess.run([BINARY, *words, "-b", f"127.0.0.1:{broker.port}"], capture_output=True, text=True, stdin=subprocess.DEVNULL)
+    done = subprocess.run(
+        [BINARY, *words, "-b", f"127.0.0.1:{broker.port}"], capture_output=True, text=True, stdin=subprocess.DEVNULL
+    )
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
 

@@ -343,7 +343,8 @@ Result<std::unique_ptr<Converter>> make_registry_converter(serde::Format format,
     style.wrapper_for_nullables = options.flag("wrapper.for.nullables");
     const bool has_chosen_label = options.is_set("optional.for.nullables");
     settings.has_default_nulls = !has_chosen_label && !style.wrapper_for_nullables;
-    style.optional_for_nullables = has_chosen_label ? options.flag("optional.for.nullables") : settings.has_default_nulls;
+    style.optional_for_nullables =
+        has_chosen_label ? options.flag("optional.for.nullables") : settings.has_default_nulls;
     style.struct_for_unions = options.flag("generate.struct.for.unions");
   } else {
     style.optional_for_nonrequired = options.flag("use.optional.for.nonrequired");

@@ -27,8 +27,9 @@ class StringConverter final : public Converter {
                      Arena& arena) override {
     if (!data) return Datum{schema_};
     if (!latin1_ && !is_utf8(*data))
-      return bad_record("the bytes are not UTF-8; use ByteArrayConverter, the converter of their format, or "
-                        "converter.encoding=ISO-8859-1");
+      return bad_record(
+          "the bytes are not UTF-8; use ByteArrayConverter, the converter of their format, or "
+          "converter.encoding=ISO-8859-1");
     if (!latin1_) return Datum{schema_, Value::string(as_text(*data))};
     buffer_.clear();
     for (const uint8_t byte : *data) {

@@ -39,16 +39,17 @@ Status Pipeline::check_spared(const Step& step, const Record& record) {
   if (step.config->negate || !step.transform->hides()) return {};
   const Predicate::Subject subject = step.predicate->subject();
   const bool misses_topics = subject == Predicate::Subject::topic && !step.has_selected;
-  const bool misses_values =
-      subject == Predicate::Subject::tombstone && step.config->transform.plugin->info.class_name.ends_with("$Value");
+  const bool misses_values = subject == Predicate::Subject::tombstone &&
+                             step.config->transform.plugin->info.class_name.ends_with("$Value");
   if (!(misses_topics || misses_values) || !step.transform->would_hide(record)) return {};
   return wrong_setting(
       step.config->transform.prefix + "predicate",
       fmt::format("a record of topic {} has data that this transform hides, but the predicate {}",
                   bounded_text(record.topic),
-                  misses_topics ? "matches no topic of the connector. Correct its pattern, which must match the whole "
-                                  "name, or use negate=true with a pattern for the topics that may keep the data"
-                                : "selects only tombstones. Set negate=true"));
+                  misses_topics
+                      ? "matches no topic of the connector. Correct its pattern, which must match the whole "
+                        "name, or use negate=true with a pattern for the topics that may keep the data"
+                      : "selects only tombstones. Set negate=true"));
 }
 
 Result<bool> Pipeline::transform(Record& record, serde::Arena& arena) {
@@ -106,7 +107,8 @@ Error Pipeline::unreadable(Converter::Role role, const record::OptionalBytes& da
   if (has_schema_id && !uses_registry) {
     why.message =
         "it begins with a schema id, so it needs AvroConverter, ProtobufConverter or JsonSchemaConverter";
-  } else if (!has_schema_id && std::isalpha(static_cast<unsigned char>(text.front())) != 0 && is_utf8(*data)) {
+  } else if (!has_schema_id && std::isalpha(static_cast<unsigned char>(text.front())) != 0 &&
+             is_utf8(*data)) {
     why.message += "; plain text needs StringConverter";
   }
   return why;

@@ -110,11 +110,12 @@ Result<bool> TableTopicKeeper::adjust(const std::string& topic, Keeping keeping)
   Result<bool> lacks_rows = adjust_if_allowed(topic, keeping);
   if (lacks_rows.code() != ErrorCode::topic_authorization_failed) return lacks_rows;
   if (chooses_cleanup(output_.context.config().topic_rules.topic(topic).configs)) return false;
-  return Error(lacks_rows.code(),
-               fmt::format("retention could delete rows from topic {}, because the task's login lacks the right "
-                           "DescribeConfigs or AlterConfigs on it. Grant both. If you manage the topic's retention "
-                           "yourself, say so with topic.creation.default.retention.ms",
-                           topic));
+  return Error(
+      lacks_rows.code(),
+      fmt::format("retention could delete rows from topic {}, because the task's login lacks the right "
+                  "DescribeConfigs or AlterConfigs on it. Grant both. If you manage the topic's retention "
+                  "yourself, say so with topic.creation.default.retention.ms",
+                  topic));
 }
 
 Result<bool> TableTopicKeeper::adjust_if_allowed(const std::string& topic, Keeping keeping) {

@@ -29,7 +29,7 @@ class TableTopicKeeper final : public TableTopics {
   struct Target {
     Keeping keeping = Keeping::latest;
     std::set<std::string> sources{};  // the topics that the transforms send here
-    Uuid adjusted{};                  // the id that the topic had when identities() last looked at its settings
+    Uuid adjusted{};  // the id that the topic had when identities() last looked at its settings
   };
   struct Declaration {
     size_t key_fields = 0;

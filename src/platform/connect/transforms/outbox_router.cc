@@ -170,8 +170,10 @@ class OutboxRouter final : public Transform {
                }));
     if (!*envelope) return true;
     const std::string_view operation = (*envelope)->operation(event.value);
-    if (operation == "u" && refuses_updates_) return bad_record("a row of the outbox was updated, and only inserts become messages. If the application only marks "
-                        "rows as sent, set the transform's table.op.invalid.behavior=warn");
+    if (operation == "u" && refuses_updates_)
+      return bad_record(
+          "a row of the outbox was updated, and only inserts become messages. If the application only marks "
+          "rows as sent, set the transform's table.op.invalid.behavior=warn");
     if (operation == "u")
       context_->trace().warn("dropping an update of the outbox in topic {}", record.topic);
     const Datum row{(*envelope)->row, event.value[(*envelope)->after]};

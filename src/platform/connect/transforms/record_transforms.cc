@@ -247,8 +247,8 @@ class DropHeaders final : public Transform {
   }
   bool hides() const override { return true; }
   bool would_hide(const Record& record) const override {
-    return std::ranges::any_of(record.headers,
-                               [&](const Header& header) { return std::ranges::contains(names_, header.name); });
+    return std::ranges::any_of(
+        record.headers, [&](const Header& header) { return std::ranges::contains(names_, header.name); });
   }
 
   Result<bool> apply(Record& record, Arena& arena) override {

@@ -163,7 +163,8 @@ constexpr service::Option kCastOptions[] = {{.name = "spec",
                                                     "whole key or value. The types are `int8`, `int16`, "
                                                     "`int32`, `int64`, `float32`, `float64`, `boolean` and "
                                                     "`string`."},
-                                            kOptionalNames, kReplaceNull};
+                                            kOptionalNames,
+                                            kReplaceNull};
 
 class Cast final : public TypeTransform {
   Status configure(const service::Options& options) override {
@@ -253,7 +254,8 @@ constexpr service::Option kTimestampOptions[] = {
      .default_value = "milliseconds",
      .allowed = "seconds,milliseconds,microseconds,nanoseconds",
      .doc = "The unit of an int64 that is read or written."},
-    kOptionalNames, kReplaceNull};
+    kOptionalNames,
+    kReplaceNull};
 
 class TimestampConverter final : public TypeTransform {
   Status configure(const service::Options& options) override {

@@ -150,9 +150,10 @@ Status VerifyRun::note_expired_topics(Comparison& comparison) {
              CompleteTopics(context_.worker().offsets, session_).find_doubtful(starts));
   for (const std::string& topic : doubtful) {
     result_.is_incomplete = true;
-    result_.notes.insert(fmt::format(
-        "Retention has deleted the first records of {}, so the copy may lack their rows. Verify its source first.",
-        topic));
+    result_.notes.insert(
+        fmt::format("Retention has deleted the first records of {}, so the copy may lack their rows. Verify "
+                    "its source first.",
+                    topic));
     comparison.set_expired(topic);
     for (const std::string& table : tables_of_topics_[topic]) comparison.set_expired(table);
   }

@@ -75,7 +75,7 @@ class VerifyRun {
   serde::Arena arena_;
   bool reads_committed_ = true;
   std::vector<std::string> topics_;
-  TopicOffsets next_;  // how far the topics have been read
+  TopicOffsets next_;             // how far the topics have been read
   TopicOffsets compared_starts_;  // of a source's topics, before they were read
   VerifyProgress progress_;
   VerifyResult result_;

@@ -42,17 +42,18 @@ constexpr auto kOptions = joined_options(kOwnOptions, s3::kObjectOptions);
 
 Result<s3::SinkConfig> read_config(const service::Options& options, connect::Context& context) {
   const auto setting = [&](std::string_view key) { return s3::Setting{key, options.text(key)}; };
-  Address address{
-      .container = setting("azblob.container.name"),
-      .account = setting("azblob.account.name"),
-      .url = setting("store.url"),
-      .key = setting("azblob.account.key"),
-      .signature = setting("azblob.sas.token"),
-      .connection_string = setting("azblob.connection.string"),
-      .application = {setting("azblob.tenant.id"), setting("azblob.client.id"), setting("azblob.client.secret")},
-      .link = {.retries = options.number("az.part.retries"), .backoff_ms = options.number("az.retry.backoff.ms")}};
-  TRY_ASSIGN(address.link.http.proxy,
-             connect::proxy_of(options, {"azblob.proxy.url", "", "azblob.proxy.user", "azblob.proxy.password"}));
+  Address address{.container = setting("azblob.container.name"),
+                  .account = setting("azblob.account.name"),
+                  .url = setting("store.url"),
+                  .key = setting("azblob.account.key"),
+                  .signature = setting("azblob.sas.token"),
+                  .connection_string = setting("azblob.connection.string"),
+                  .application = {setting("azblob.tenant.id"), setting("azblob.client.id"),
+                                  setting("azblob.client.secret")},
+                  .link = {.retries = options.number("az.part.retries"),
+                           .backoff_ms = options.number("az.retry.backoff.ms")}};
+  TRY_ASSIGN(address.link.http.proxy, connect::proxy_of(options, {"azblob.proxy.url", "", "azblob.proxy.user",
+                                                                  "azblob.proxy.password"}));
   TRY_ASSIGN(s3::SinkConfig config, s3::SinkConfig::of(options, "az."));
   TRY_ASSIGN(config.store, open_container(address, context));
   return config;
@@ -64,10 +65,12 @@ Result<s3::SinkConfig> read_config(const service::Options& options, connect::Con
 millrace::connect::ConnectorPlugin millrace::connectors::azure_blob_sink() {
   return s3::sink_plugin(
       {.class_name = "io.confluent.connect.azure.blob.AzureBlobStorageSinkConnector",
-       .summary = "Writes records exactly once into blobs of Azure Blob Storage, as JSON, Avro, Parquet or bytes.",
+       .summary =
+           "Writes records exactly once into blobs of Azure Blob Storage, as JSON, Avro, Parquet or bytes.",
        .options = azure::kOptions,
-       .ignored = "storage.class,schema.generator.class,schemas.cache.config,schema.cache.size,retry.backoff.ms,"
-                  "shutdown.timeout.ms,azblob.retry.type,azblob.retry.max.backoff.ms,azblob.connection.timeout.ms",
+       .ignored =
+           "storage.class,schema.generator.class,schemas.cache.config,schema.cache.size,retry.backoff.ms,"
+           "shutdown.timeout.ms,azblob.retry.type,azblob.retry.max.backoff.ms,azblob.connection.timeout.ms",
        .guarantee = "exactly once",
        .tried = "tried against an emulator, Azurite 3.38.0",
        .example = "topics=orders\nazblob.account.name=myaccount\nazblob.container.name=lake\n"

@@ -22,7 +22,9 @@ std::string http_date(int64_t wall_ms) {
 
 /// Source: "Authorize with Shared Key". `request` has its URL and all headers; `query` is not encoded.
 std::string shared_key_signature(const Login& login, const http::ClientRequest& request, http::Fields query) {
-  const auto header = [&](std::string_view name) { return http::find_field(request.headers, name).value_or(""); };
+  const auto header = [&](std::string_view name) {
+    return http::find_field(request.headers, name).value_or("");
+  };
   const bool has_body = !request.body.empty();
   std::string text = fmt::format("{}\n\n\n{}\n{}\n{}\n\n\n\n\n\n{}\n", request.method,
                                  has_body ? std::to_string(request.body.size()) : "", header("content-md5"),
@@ -32,7 +34,8 @@ std::string shared_key_signature(const Login& login, const http::ClientRequest& 
   for (const auto& [name, value] : headers) {
     if (name.starts_with("x-ms-")) text += fmt::format("{}:{}\n", name, value);
   }
-  std::string_view path = std::string_view(request.url).substr(login.endpoint.scheme.size() + 3 + login.endpoint.host.size());
+  std::string_view path =
+      std::string_view(request.url).substr(login.endpoint.scheme.size() + 3 + login.endpoint.host.size());
   text += fmt::format("/{}{}", login.account, take_until(path, '?'));
   std::ranges::sort(query);
   for (const auto& [name, value] : query) text += fmt::format("\n{}:{}", name, value);
@@ -93,11 +96,13 @@ class Container final : public s3::CloudStore {
 
   Status judge(const Call& /*call*/, const http::Response& response) const override {
     if (response.status / 100 == 2) return {};
-    const std::string code = s3::element_of(response.body, "Code"), why = s3::element_of(response.body, "Message");
-    std::string message =
-        fmt::format("HTTP {} {}: {}", response.status, bounded_text(code), bounded_text(why.substr(0, why.find('\n'))));
+    const std::string code = s3::element_of(response.body, "Code"),
+                      why = s3::element_of(response.body, "Message");
+    std::string message = fmt::format("HTTP {} {}: {}", response.status, bounded_text(code),
+                                      bounded_text(why.substr(0, why.find('\n'))));
     // Another writer's list has discarded the blocks, so the next task writes the blob again. A wrong clock has no code.
-    if (is_transient_status(response.status) || RE2::FullMatch(code, "Md5Mismatch|InvalidBlockList|InvalidBlobOrBlock") ||
+    if (is_transient_status(response.status) ||
+        RE2::FullMatch(code, "Md5Mismatch|InvalidBlockList|InvalidBlobOrBlock") ||
         (code == "AuthenticationFailed" && response.body.contains("Request date header too old")))
       return connect::unavailable(std::move(message));
     if (code == "ContainerNotFound") return connect::wrong_setting(name_key_, message);
@@ -109,12 +114,15 @@ class Container final : public s3::CloudStore {
 
   /// The API cannot start after a key. Without the marker of the page that ended there, it starts at the first one.
   Result<Page> list_page(const PageRequest& request) override {
-    http::Fields query{{"restype", "container"}, {"comp", "list"}, {"maxresults", request.wants_one ? "1" : "1000"}};
+    http::Fields query{
+        {"restype", "container"}, {"comp", "list"}, {"maxresults", request.wants_one ? "1" : "1000"}};
     if (!request.prefix.empty()) query.emplace_back("prefix", request.prefix);
     if (request.subfolders) query.emplace_back("delimiter", "/");
-    const std::string marker = request.token.empty() ? take_marker(std::string(request.after)) : request.token;
+    const std::string marker =
+        request.token.empty() ? take_marker(std::string(request.after)) : request.token;
     if (!marker.empty()) query.emplace_back("marker", marker);
-    TRY_ASSIGN(const http::Response response, send({.query = std::move(query), .is_hurried = request.is_hurried}));
+    TRY_ASSIGN(const http::Response response,
+               send({.query = std::move(query), .is_hurried = request.is_hurried}));
     if (!response.body.contains("</EnumerationResults>"))
       return Error(ErrorCode::parse_error, "the store's answer is not the listing that was asked for");
     Page page{.token = s3::element_of(response.body, "NextMarker")};
@@ -122,9 +130,11 @@ class Container final : public s3::CloudStore {
     for (std::string_view xml = response.body; !xml.empty();) {
       const std::string_view blob = s3::take_element(xml, request.subfolders ? "BlobPrefix" : "Blob");
       if (std::string name = s3::element_of(blob, "Name"); !name.empty())
-        page.objects.push_back({std::move(name), parse_integer<uint64_t>(s3::element_of(blob, "Content-Length")).value_or(0)});
+        page.objects.push_back(
+            {std::move(name), parse_integer<uint64_t>(s3::element_of(blob, "Content-Length")).value_or(0)});
     }
-    if (!page.is_last && !page.objects.empty() && !request.wants_one) keep_marker(page.objects.back().key, page.token);
+    if (!page.is_last && !page.objects.empty() && !request.wants_one)
+      keep_marker(page.objects.back().key, page.token);
     return page;
   }
 
@@ -140,7 +150,9 @@ class Container final : public s3::CloudStore {
     constexpr int64_t kMarkerAgeMaxMs = 10'000;
     const std::scoped_lock lock(mutex_);
     const auto found = continuations_.extract(last_key);
-    return found && std::abs(context_.wall_ms() - found.mapped().wall_ms) < kMarkerAgeMaxMs ? found.mapped().marker : "";
+    return found && std::abs(context_.wall_ms() - found.mapped().wall_ms) < kMarkerAgeMaxMs
+               ? found.mapped().marker
+               : "";
   }
 
   const Login login_;
@@ -151,7 +163,8 @@ class Container final : public s3::CloudStore {
 
 }  // namespace
 
-Result<std::unique_ptr<s3::CloudStore>> open_container(const Address& address, connect::RequestContext& context) {
+Result<std::unique_ptr<s3::CloudStore>> open_container(const Address& address,
+                                                       connect::RequestContext& context) {
   TRY_ASSIGN(Login login, Login::of(address));
   return {std::make_unique<Container>(address, std::move(login), context)};
 }

@@ -6,6 +6,7 @@
 namespace millrace::connectors::azure {
 
 /// Does not connect. Error: invalid_config.
-Result<std::unique_ptr<s3::CloudStore>> open_container(const Address& address, connect::RequestContext& context);
+Result<std::unique_ptr<s3::CloudStore>> open_container(const Address& address,
+                                                       connect::RequestContext& context);
 
 }  // namespace millrace::connectors::azure

@@ -47,18 +47,21 @@ Status apply_connection_string(const s3::Setting& text, Address& address) {
   if (!address.url.value.empty()) return {};
   address.url = {text.key, parts["blobendpoint"]};
   if (address.url.value.empty() && !parts["endpointsuffix"].empty())
-    address.url.value = fmt::format("{}://{}.blob.{}", parts["defaultendpointsprotocol"] == "http" ? "http" : "https",
-                                    account, parts["endpointsuffix"]);
+    address.url.value =
+        fmt::format("{}://{}.blob.{}", parts["defaultendpointsprotocol"] == "http" ? "http" : "https",
+                    account, parts["endpointsuffix"]);
   return {};
 }
 
 /// A key or a signature of the process belongs to one account.
 Status apply_own_secrets(Address& address) {
-  const s3::Setting text = variable("AZURE_STORAGE_CONNECTION_STRING"), account = variable("AZURE_STORAGE_ACCOUNT");
+  const s3::Setting text = variable("AZURE_STORAGE_CONNECTION_STRING"),
+                    account = variable("AZURE_STORAGE_ACCOUNT");
   const auto is_wanted = [&](const std::string& own) {
     return own.empty() || address.account.value.empty() || own == address.account.value;
   };
-  if (!text.value.empty() && is_wanted(parts_of(text.value)["accountname"])) return apply_connection_string(text, address);
+  if (!text.value.empty() && is_wanted(parts_of(text.value)["accountname"]))
+    return apply_connection_string(text, address);
   if (!is_wanted(account.value)) return {};
   if (address.account.value.empty()) address.account.value = account.value;
   if (s3::Setting key = variable("AZURE_STORAGE_KEY"); !key.value.empty()) {
@@ -77,16 +80,19 @@ std::string without_last_slash(std::string url, std::string_view otherwise) {
 /// With the application's secret, or else with the federated token in `token_file`.
 Result<OAuthGrant> application_grant(const Address::Application& application, const std::string& token_file) {
   for (const s3::Setting* part : {&application.tenant, &application.id}) {
-    if (!RE2::FullMatch(part->value, R"(\w[\w.-]*)")) return wrong_setting(part->key, "expected an id of Microsoft Entra ID");
+    if (!RE2::FullMatch(part->value, R"(\w[\w.-]*)"))
+      return wrong_setting(part->key, "expected an id of Microsoft Entra ID");
   }
   OAuthGrant grant = OAuthGrant::client_credentials(
       fmt::format("{}/{}/oauth2/v2.0/token",
-                  without_last_slash(io::environment_text("AZURE_AUTHORITY_HOST"), "https://login.microsoftonline.com"),
+                  without_last_slash(io::environment_text("AZURE_AUTHORITY_HOST"),
+                                     "https://login.microsoftonline.com"),
                   application.tenant.value),
       application.id.value, application.secret.value, fmt::format("{}.default", kStorageResource));
   if (!application.secret.value.empty()) return grant;
   grant.form.emplace_back("client_assertion_type", "urn:ietf:params:oauth:client-assertion-type:jwt-bearer");
-  grant.complete = [token_file](http::ClientRequest& request, const http::Client&, connect::RequestContext&) -> Status {
+  grant.complete = [token_file](http::ClientRequest& request, const http::Client&,
+                                connect::RequestContext&) -> Status {
     TRY_ASSIGN(const std::string token, read_token_file(token_file));
     request.body += "&client_assertion=" + http::percent_encode(token);
     return {};
@@ -99,13 +105,14 @@ OAuthGrant managed_identity() {
   OAuthGrant grant{.token_url = io::environment_text("IDENTITY_ENDPOINT"),
                    .method = "GET",
                    .endpoint_name = "Azure's managed identity (no other login is set)"};
-  if (const std::string proof = io::environment_text("IDENTITY_HEADER"); !grant.token_url.empty() && !proof.empty()) {
+  if (const std::string proof = io::environment_text("IDENTITY_HEADER");
+      !grant.token_url.empty() && !proof.empty()) {
     grant.token_url += "?api-version=2019-08-01";
     grant.headers = {{"x-identity-header", proof}};
   } else {
-    grant.token_url =
-        without_last_slash(io::environment_text("AZURE_POD_IDENTITY_AUTHORITY_HOST"), "http://169.254.169.254") +
-        "/metadata/identity/oauth2/token?api-version=2018-02-01";
+    grant.token_url = without_last_slash(io::environment_text("AZURE_POD_IDENTITY_AUTHORITY_HOST"),
+                                         "http://169.254.169.254") +
+                      "/metadata/identity/oauth2/token?api-version=2018-02-01";
     grant.headers = {{"metadata", "true"}};
   }
   grant.token_url += "&resource=" + http::percent_encode(kStorageResource);
@@ -115,7 +122,8 @@ OAuthGrant managed_identity() {
 }
 
 Result<OAuthGrant> own_grant() {
-  const Address::Application own{variable("AZURE_TENANT_ID"), variable("AZURE_CLIENT_ID"), variable("AZURE_CLIENT_SECRET")};
+  const Address::Application own{variable("AZURE_TENANT_ID"), variable("AZURE_CLIENT_ID"),
+                                 variable("AZURE_CLIENT_SECRET")};
   const std::string token_file = io::environment_text("AZURE_FEDERATED_TOKEN_FILE");
   if (own.secret.value.empty() && token_file.empty()) return managed_identity();
   return application_grant(own, token_file);
@@ -124,16 +132,19 @@ Result<OAuthGrant> own_grant() {
 /// Whether only Microsoft, or a server that the process has chosen, sees what is sent to the account's address.
 bool is_trusted_url(const std::string& url) {
   return url.empty() || url == io::environment_text("AZURE_STORAGE_SERVICE_ENDPOINT") ||
-         RE2::FullMatch(url, R"(https://[a-z0-9]+\.blob\.core\.(windows\.net|usgovcloudapi\.net|chinacloudapi\.cn)/?)");
+         RE2::FullMatch(
+             url, R"(https://[a-z0-9]+\.blob\.core\.(windows\.net|usgovcloudapi\.net|chinacloudapi\.cn)/?)");
 }
 
 Result<s3::Endpoint> endpoint_of(const Address& address) {
   s3::Setting url = address.url.value.empty() ? variable("AZURE_STORAGE_SERVICE_ENDPOINT") : address.url;
   // It becomes part of a host name, so it must not be able to change the domain.
-  if ((url.value.empty() || !address.key.value.empty()) && !RE2::FullMatch(address.account.value, "[a-z0-9]{3,24}"))
+  if ((url.value.empty() || !address.key.value.empty()) &&
+      !RE2::FullMatch(address.account.value, "[a-z0-9]{3,24}"))
     return wrong_setting(address.account.key, "expected the name of a storage account");
   if (!RE2::FullMatch(address.container.value, "[a-z0-9][a-z0-9-]{2,62}"))
-    return wrong_setting(address.container.key, "expected the name of a container, of 3 to 63 small letters, digits and '-'");
+    return wrong_setting(address.container.key,
+                         "expected the name of a container, of 3 to 63 small letters, digits and '-'");
   if (url.value.empty()) url.value = fmt::format("https://{}.blob.{}", address.account.value, kPublicDomain);
   TRY_ASSIGN(s3::Endpoint endpoint, s3::parse_endpoint(url));
   endpoint.path += "/" + address.container.value;
@@ -145,8 +156,10 @@ Result<s3::Endpoint> endpoint_of(const Address& address) {
 Result<Login> Login::of(Address address) {
   const bool has_text = !address.connection_string.value.empty();
   if (int{has_text} + int{!address.key.value.empty()} + int{!address.signature.value.empty()} +
-          int{!address.application.secret.value.empty()} > 1)
-    return wrong_setting(address.key.key, "set only one of a key, a signature, a connection string and a client secret");
+          int{!address.application.secret.value.empty()} >
+      1)
+    return wrong_setting(address.key.key,
+                         "set only one of a key, a signature, a connection string and a client secret");
   if (has_text) TRY(apply_connection_string(address.connection_string, address));
   const bool uses_own = !has_login(address);
   const bool has_trusted_url = is_trusted_url(address.url.value);
@@ -167,7 +180,8 @@ Result<Login> Login::of(Address address) {
     take_prefix(signature, "?");
     login.signature = signature;
     if (!RE2::FullMatch(login.signature, R"((?:[\w.~%:,+/=-]+&)*sig=[\w.~%:,+/=&-]+)"))
-      return wrong_setting(address.signature.key, "expected a shared access signature, such as sv=...&sig=...");
+      return wrong_setting(address.signature.key,
+                           "expected a shared access signature, such as sv=...&sig=...");
   } else if (login.token.empty()) {
     TRY_ASSIGN(login.grant, uses_own ? own_grant() : application_grant(address.application, ""));
   }
@@ -176,7 +190,8 @@ Result<Login> Login::of(Address address) {
 
 std::optional<Location> Location::parse(const std::string& text) {
   Location found;
-  if (!RE2::FullMatch(text, R"((?s)(?:abfs|wasb)s?://([^@/]+)@(([a-z0-9]+)\.(?:dfs|blob)\.[\w.-]+)(?:/(.*))?)",
+  if (!RE2::FullMatch(text,
+                      R"((?s)(?:abfs|wasb)s?://([^@/]+)@(([a-z0-9]+)\.(?:dfs|blob)\.[\w.-]+)(?:/(.*))?)",
                       &found.container, &found.host, &found.account, &found.path))
     return std::nullopt;
   return found;

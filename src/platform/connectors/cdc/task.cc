@@ -119,11 +119,13 @@ class CaptureTask final : public connect::SourceTask {
       if (survey_->hides_keys(table) && !recorder_->skips('d')) names.push_back(table.text());
     }
     if (names.empty()) return {};
-    return Error(ErrorCode::invalid_config,
-                 fmt::format("rows may have left {} without a record, and the connector cannot delete them from copies, "
-                             "because the table has no key or a transform routes its rows by their content. Refill the "
-                             "copies, and run `millrace connect restart {}` to continue",
-                             fmt::join(names, ", "), context_.connector()));
+    return Error(
+        ErrorCode::invalid_config,
+        fmt::format(
+            "rows may have left {} without a record, and the connector cannot delete them from copies, "
+            "because the table has no key or a transform routes its rows by their content. Refill the "
+            "copies, and run `millrace connect restart {}` to continue",
+            fmt::join(names, ", "), context_.connector()));
   }
 
   Status note_missed(const TableName& table) {

@@ -23,10 +23,11 @@ Status with_tls_hint(const Address& address, const Host& host, Status login) {
   if (!login.error().message.contains("SSL") && !login.error().message.contains("TLS") &&
       !login.error().message.contains("certificate"))
     return login;
-  return Error(login.code(),
-               login.error().message +
-                   " (TLS is required beyond loopback, with a certificate for the host's name. Name the file of its "
-                   "authority, or set the SSL mode to require to accept any certificate, or to disable)");
+  return Error(
+      login.code(),
+      login.error().message +
+          " (TLS is required beyond loopback, with a certificate for the host's name. Name the file of its "
+          "authority, or set the SSL mode to require to accept any certificate, or to disable)");
 }
 
 Error error_of_state(std::string_view state, std::string_view message) {

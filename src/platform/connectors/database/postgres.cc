@@ -101,21 +101,22 @@ class Postgres final : public ReplicationSession {
     // For an empty value libpq would use the worker's own password and key, from its environment or home folder.
     const auto or_none = [](const std::string& value) { return value.empty() ? "/nonexistent" : value; };
     std::map<std::string, std::string> keywords = address.keywords;
-    keywords.insert({{"host", host.name},
-                     {"port", std::to_string(host.port)},
-                     {"dbname", address.database},
-                     {"user", address.user},
-                     {"password", or_none(address.password)},
-                     {"client_encoding", "UTF8"},
-                     {"application_name", address.only_reads ? kReaderName : "millrace"},
-                     {"gssencmode", "disable"},
-                     {"sslmode", kModes[static_cast<size_t>(tls_mode_for(address, host))]},
-                     {"sslrootcert", address.ca_file.empty() && tls_mode_for(address, host) >= TlsMode::verify_ca
-                                         ? kSystemAuthorities
-                                         : or_none(address.ca_file)},
-                     {"sslcert", or_none(address.certificate_file)},
-                     {"sslkey", or_none(address.key_file)},
-                     {"sslpassword", or_none(address.key_password)}});
+    keywords.insert(
+        {{"host", host.name},
+         {"port", std::to_string(host.port)},
+         {"dbname", address.database},
+         {"user", address.user},
+         {"password", or_none(address.password)},
+         {"client_encoding", "UTF8"},
+         {"application_name", address.only_reads ? kReaderName : "millrace"},
+         {"gssencmode", "disable"},
+         {"sslmode", kModes[static_cast<size_t>(tls_mode_for(address, host))]},
+         {"sslrootcert", address.ca_file.empty() && tls_mode_for(address, host) >= TlsMode::verify_ca
+                             ? kSystemAuthorities
+                             : or_none(address.ca_file)},
+         {"sslcert", or_none(address.certificate_file)},
+         {"sslkey", or_none(address.key_file)},
+         {"sslpassword", or_none(address.key_password)}});
     std::vector<const char*> names, values;
     for (const auto& [name, value] : keywords) {
       names.push_back(name.c_str());

@@ -74,7 +74,7 @@ Result<serde::Json> Indices::mapping_of(Cluster& cluster, const std::string& nam
 }
 
 Result<const Indices::Prepared*> Indices::prepare(Cluster& cluster, const std::string& name,
-                                          const serde::Schema* schema, bool add_fields) {
+                                                  const serde::Schema* schema, bool add_fields) {
   constexpr size_t kPreparedMax = 1000;
   if (const auto found = prepared_.find({schema, name}); found != prepared_.end()) return &found->second;
   add_fields = add_fields && schema != nullptr;
@@ -93,8 +93,9 @@ Result<const Indices::Prepared*> Indices::prepare(Cluster& cluster, const std::s
       return refusal.to_error("cannot add fields to the mapping of " + name);
   }
   if (prepared_.size() >= kPreparedMax) prepared_.clear();
-  return &(prepared_[{schema, name}] =
-               {schema != nullptr ? TimeForms::of(*schema, *mapping, compact_maps_) : TimeForms{}, doubts_of(*mapping)});
+  return &(prepared_[{schema, name}] = {
+               schema != nullptr ? TimeForms::of(*schema, *mapping, compact_maps_) : TimeForms{},
+               doubts_of(*mapping)});
 }
 
 }  // namespace millrace::connectors::elasticsearch

@@ -23,7 +23,7 @@ class Indices {
   /// Creates the index, and with `add_fields` the fields of `schema` that it lacks. Sends requests only for a pair of
   /// name and schema that is new. The result is valid until the next call.
   Result<const Prepared*> prepare(Cluster& cluster, const std::string& name, const serde::Schema* schema,
-                                   bool add_fields);
+                                  bool add_fields);
 
  private:
   Result<serde::Json> mapping_of(Cluster& cluster, const std::string& name, bool adds_fields) const;

@@ -204,7 +204,8 @@ class Sink final : public connect::SinkTask {
     }
     const bool add_fields =
         !rules_.ignore_schemas && std::ranges::count(rules_.topics_without_schemas, record.topic) == 0;
-    TRY_ASSIGN(const Indices::Prepared* prepared, indices_.prepare(*cluster_, index, value.schema, add_fields));
+    TRY_ASSIGN(const Indices::Prepared* prepared,
+               indices_.prepare(*cluster_, index, value.schema, add_fields));
     TRY(prepared->doubts.check(value));
     if (rules_.upsert) out += "{\"doc_as_upsert\":true,\"doc\":";
     const size_t start = out.size();

@@ -12,14 +12,18 @@ namespace {
 
 constexpr service::Option kOwnOptions[] = {
     {.name = "gcs.bucket.name", .required = true, .doc = "The bucket. It must exist."},
-    {.name = "gcs.credentials.path", .doc = "The file with the JSON key of a service account. By default the worker's own [login](../guides/connect/s3.md#credentials) applies."},
+    {.name = "gcs.credentials.path",
+     .doc = "The file with the JSON key of a service account. By default the worker's own "
+            "[login](../guides/connect/s3.md#credentials) applies."},
     {.name = "gcs.credentials.json", .secret = true, .doc = "Instead of a file: that key itself."},
     {.name = "gcs.hmac.access.id", .doc = "Instead of a JSON key: the access id of an HMAC key."},
     {.name = "gcs.hmac.secret", .secret = true, .doc = "The secret of that key."},
     s3::renamed("gcs.proxy.url"),
     s3::renamed("gcs.proxy.user"),
     s3::renamed("gcs.proxy.password"),
-    {.name = "store.url", .address = true, .doc = "By default the worker's `STORAGE_EMULATOR_HOST`, or else Google's address."},
+    {.name = "store.url",
+     .address = true,
+     .doc = "By default the worker's `STORAGE_EMULATOR_HOST`, or else Google's address."},
     *service::find_option(s3::kBucketOptions, "format.class"),
     s3::renamed("gcs.compression.type"),
     s3::renamed("gcs.compression.level"),
@@ -39,11 +43,13 @@ Result<s3::Setting> credentials_of(const service::Options& options, const connec
   if (path.empty()) return s3::Setting{"gcs.credentials.json", json};
   // The reader's message has the path, which could be the key itself by mistake.
   Result<std::string> content = io::read_text_file(path);
-  if (!content || content->empty()) return connect::wrong_setting("gcs.credentials.path", "the file cannot be read");
+  if (!content || content->empty())
+    return connect::wrong_setting("gcs.credentials.path", "the file cannot be read");
   return s3::Setting{"gcs.credentials.path", std::move(*content)};
 }
 
-Result<std::unique_ptr<s3::CloudStore>> open_store(const service::Options& options, connect::Context& context) {
+Result<std::unique_ptr<s3::CloudStore>> open_store(const service::Options& options,
+                                                   connect::Context& context) {
   const auto setting = [&](std::string_view key) { return s3::Setting{key, options.text(key)}; };
   Address address{.bucket = setting("gcs.bucket.name"),
                   .url = setting("store.url"),
@@ -56,9 +62,14 @@ Result<std::unique_ptr<s3::CloudStore>> open_store(const service::Options& optio
 
   // Only the XML API accepts an HMAC key.
   if (address.url.value.empty()) address.url.value = kGoogleStorageUrl;
-  TRY_ASSIGN(s3::BucketConfig bucket,
-             s3::BucketConfig::at({address.url, {"store.url", "auto"}, address.bucket, setting("gcs.hmac.access.id"),
-                                   setting("gcs.hmac.secret"), "", true, address.link.http.proxy}));
+  TRY_ASSIGN(s3::BucketConfig bucket, s3::BucketConfig::at({address.url,
+                                                            {"store.url", "auto"},
+                                                            address.bucket,
+                                                            setting("gcs.hmac.access.id"),
+                                                            setting("gcs.hmac.secret"),
+                                                            "",
+                                                            true,
+                                                            address.link.http.proxy}));
   bucket.link = address.link;
   return {std::make_unique<s3::Bucket>(std::move(bucket), context)};
 }
@@ -82,7 +93,8 @@ millrace::connect::ConnectorPlugin millrace::connectors::gcs_sink() {
            "storage.class,schema.generator.class,schemas.cache.config,schema.cache.size,retry.backoff.ms,"
            "shutdown.timeout.ms",
        .guarantee = "exactly once",
-       .tried = "tried against an emulator, fake-gcs-server 1.56.1, and with an HMAC key against MinIO 2025-01-20",
+       .tried =
+           "tried against an emulator, fake-gcs-server 1.56.1, and with an HMAC key against MinIO 2025-01-20",
        .example = "topics=orders\ngcs.bucket.name=lake\n"
                   "format.class=json\nflush.size=10000\nrotate.interval.ms=10000\n"},
       gcs::read_config);

@@ -33,21 +33,25 @@ Result<std::string> subject_token(const serde::Json& source, const http::Client&
     }
     // It is usually a metadata server, which no proxy can reach.
     const http::Client direct({.timeout_ms = 10'000, .body_bytes_max = 1 << 20});
-    const Result<http::Response> response = (request.url.starts_with("https://") ? client : direct).send(request);
+    const Result<http::Response> response =
+        (request.url.starts_with("https://") ? client : direct).send(request);
     if (!response) return transport_error(response.error(), "the credential_source");
     if (response->status != 200)
-      return status_error(response->status, fmt::format("the credential_source answers HTTP {}", response->status));
+      return status_error(response->status,
+                          fmt::format("the credential_source answers HTTP {}", response->status));
     text = trim(response->body);
   }
   const serde::Json* format = serde::find_member(source, "format");
   if (format == nullptr || serde::text_member(*format, "type") != "json") return text;
-  return serde::text_member(serde::parse_json_or_null(text), serde::text_member(*format, "subject_token_field_name"));
+  return serde::text_member(serde::parse_json_or_null(text),
+                            serde::text_member(*format, "subject_token_field_name"));
 }
 
 /// RFC 8693.
 Result<OAuthGrant> external_account(const serde::Json& account) {
   const serde::Json* source = serde::find_member(account, "credential_source");
-  if (source == nullptr || source->contains("environment_id") || !(source->contains("file") || source->contains("url")))
+  if (source == nullptr || source->contains("environment_id") ||
+      !(source->contains("file") || source->contains("url")))
     return bad_credentials("the credential_source of an external account must be a file or a URL");
   OAuthGrant grant{serde::text_member(account, "token_url"),
                    {{"grant_type", "urn:ietf:params:oauth:grant-type:token-exchange"},
@@ -81,19 +85,22 @@ OAuthGrant impersonation(OAuthGrant caller, std::string url) {
 Result<OAuthGrant> direct_grant(const serde::Json& account, const char* scope) {
   const auto member = [&](const char* name) { return serde::text_member(account, name); };
   if (member("type") == "external_account") return external_account(account);
-  if (member("type") != "authorized_user") return OAuthGrant::service_account(serde::dump_json(account), scope);
-  return OAuthGrant{account.contains("token_uri") ? member("token_uri") : "https://oauth2.googleapis.com/token",
-                    {{"grant_type", "refresh_token"},
-                     {"client_id", member("client_id")},
-                     {"client_secret", member("client_secret")},
-                     {"refresh_token", member("refresh_token")}}};
+  if (member("type") != "authorized_user")
+    return OAuthGrant::service_account(serde::dump_json(account), scope);
+  return OAuthGrant{
+      account.contains("token_uri") ? member("token_uri") : "https://oauth2.googleapis.com/token",
+      {{"grant_type", "refresh_token"},
+       {"client_id", member("client_id")},
+       {"client_secret", member("client_secret")},
+       {"refresh_token", member("refresh_token")}}};
 }
 
 OAuthGrant metadata_server(const std::string& host) {
-  return {.token_url = fmt::format("http://{}/computeMetadata/v1/instance/service-accounts/default/token", host),
-          .headers = {{"metadata-flavor", "Google"}},
-          .method = "GET",
-          .endpoint_name = "Google's metadata server (there is no file of credentials)"};
+  return {
+      .token_url = fmt::format("http://{}/computeMetadata/v1/instance/service-accounts/default/token", host),
+      .headers = {{"metadata-flavor", "Google"}},
+      .method = "GET",
+      .endpoint_name = "Google's metadata server (there is no file of credentials)"};
 }
 
 }  // namespace
@@ -116,7 +123,8 @@ Result<std::optional<OAuthGrant>> default_grant(bool only_named) {
   const std::string path = named.empty() ? folder + "/application_default_credentials.json" : named;
   const Result<std::string> json = io::read_local_file(path);
   // The metadata server would be another identity.
-  if (!json && !named.empty()) return bad_credentials("GOOGLE_APPLICATION_CREDENTIALS: " + json.error().message);
+  if (!json && !named.empty())
+    return bad_credentials("GOOGLE_APPLICATION_CREDENTIALS: " + json.error().message);
   if (json && !(only_named && named.empty())) {
     Result<OAuthGrant> grant = grant_of_json(*json, Author::operator_of_process);
     if (!grant) return bad_credentials(fmt::format("{}: {}", path, grant.error().message));

@@ -49,7 +49,10 @@ class GoogleBucket final : public s3::CloudStore {
   Status complete(s3::Upload& upload, std::string rest) override {
     upload.checksum = crc32c(as_bytes(rest), upload.checksum);
     if (upload.id.empty()) {
-      TRY(send({"POST", upload.object, {{"uploadType", "media"}}, std::move(rest),
+      TRY(send({"POST",
+                upload.object,
+                {{"uploadType", "media"}},
+                std::move(rest),
                 {{"x-goog-hash", checksum_header(upload.checksum)}}}));
       return {};
     }
@@ -81,11 +84,11 @@ class GoogleBucket final : public s3::CloudStore {
   /// Removes from `unsent` what the store has kept, which can be less than `size`.
   Status send_chunk(s3::Upload& upload, size_t size, bool is_last) {
     const uint64_t end = upload.bytes + size;
-    http::Fields headers{
-        {"content-range", fmt::format("bytes {}-{}/{}", upload.bytes, end - 1, is_last ? std::to_string(end) : "*")}};
+    http::Fields headers{{"content-range", fmt::format("bytes {}-{}/{}", upload.bytes, end - 1,
+                                                       is_last ? std::to_string(end) : "*")}};
     if (is_last) headers.emplace_back("x-goog-hash", checksum_header(upload.checksum));
-    TRY_ASSIGN(const http::Response response,
-               send({"PUT", upload.object, session_of(upload), upload.unsent.substr(0, size), std::move(headers)}));
+    TRY_ASSIGN(const http::Response response, send({"PUT", upload.object, session_of(upload),
+                                                    upload.unsent.substr(0, size), std::move(headers)}));
     if (is_last && response.status != kResumeIncomplete) {
       upload.id.clear();
       upload.unsent = {};
@@ -114,7 +117,8 @@ class GoogleBucket final : public s3::CloudStore {
   Status judge(const Call& call, const http::Response& response) const override {
     const int status = response.status;
     const bool is_chunk = http::find_field(call.query, "upload_id").has_value();
-    if (is_chunk && (status == kResumeIncomplete || (call.method == "DELETE" && status / 100 == 4))) return {};
+    if (is_chunk && (status == kResumeIncomplete || (call.method == "DELETE" && status / 100 == 4)))
+      return {};
     const auto checksum = http::find_field(call.headers, "x-goog-hash");
     if (status / 100 == 2 && !checksum) return {};
     const serde::Json answer = serde::parse_json_or_null(response.body);
@@ -129,7 +133,8 @@ class GoogleBucket final : public s3::CloudStore {
     if (is_transient_status(status) || status == 409 || (is_chunk && (status == 404 || status == 410)) ||
         (status == 400 && checksum && lower_case(why).contains("crc32c")))
       return connect::unavailable(std::move(message));
-    if (status == 404 && (call.object.empty() || call.method == "POST" || why.contains("bucket does not exist")))
+    if (status == 404 &&
+        (call.object.empty() || call.method == "POST" || why.contains("bucket does not exist")))
       return connect::wrong_setting(bucket_.key, message + "; the bucket does not exist");
     return Error(status == 404   ? ErrorCode::not_found
                  : status == 403 ? ErrorCode::permission_denied
@@ -137,7 +142,9 @@ class GoogleBucket final : public s3::CloudStore {
                  std::move(message));
   }
 
-  Call reading(const std::string& object) const override { return {.object = object, .query = {{"alt", "media"}}}; }
+  Call reading(const std::string& object) const override {
+    return {.object = object, .query = {{"alt", "media"}}};
+  }
 
   Result<Page> list_page(const PageRequest& request) override {
     http::Fields query{{"prefix", std::string(request.prefix)},
@@ -146,7 +153,8 @@ class GoogleBucket final : public s3::CloudStore {
     if (request.subfolders) query.emplace_back("delimiter", "/");
     if (!request.after.empty()) query.emplace_back("startOffset", request.after);
     if (!request.token.empty()) query.emplace_back("pageToken", request.token);
-    TRY_ASSIGN(const http::Response response, send({.query = std::move(query), .is_hurried = request.is_hurried}));
+    TRY_ASSIGN(const http::Response response,
+               send({.query = std::move(query), .is_hurried = request.is_hurried}));
     const serde::Json answer = serde::parse_json_or_null(response.body);
     if (serde::text_member(answer, "kind") != "storage#objects")
       return Error(ErrorCode::parse_error, "the store's answer is not the listing that was asked for");
@@ -155,8 +163,9 @@ class GoogleBucket final : public s3::CloudStore {
     const serde::Json* entries = serde::find_member(answer, request.subfolders ? "prefixes" : "items");
     if (entries == nullptr) return page;
     for (const serde::Json& entry : *entries) {
-      page.objects.push_back({entry.is_string() ? entry.get<std::string>() : serde::text_member(entry, "name"),
-                              parse_integer<uint64_t>(serde::text_member(entry, "size")).value_or(0)});
+      page.objects.push_back(
+          {entry.is_string() ? entry.get<std::string>() : serde::text_member(entry, "name"),
+           parse_integer<uint64_t>(serde::text_member(entry, "size")).value_or(0)});
     }
     return page;
   }
@@ -170,29 +179,34 @@ class GoogleBucket final : public s3::CloudStore {
 Result<std::optional<OAuthGrant>> grant_for(const Address& address, const s3::Endpoint& endpoint,
                                             const std::string& own_url) {
   if (!address.credentials.value.empty()) {
-    Result<OAuthGrant> grant = grant_of_json(
-        address.credentials.value, address.is_from_operator ? Author::operator_of_process : Author::user_of_connector);
+    Result<OAuthGrant> grant =
+        grant_of_json(address.credentials.value,
+                      address.is_from_operator ? Author::operator_of_process : Author::user_of_connector);
     if (!grant) return connect::wrong_setting(address.credentials.key, grant.error().message);
     return std::optional(std::move(*grant));
   }
   const bool is_own_host = address.url.value.empty() || address.url.value == own_url;
-  const bool is_trusted = address.is_from_operator || (is_own_host && !s3::proxy_could_read(endpoint, address.link.http));
+  const bool is_trusted =
+      address.is_from_operator || (is_own_host && !s3::proxy_could_read(endpoint, address.link.http));
   const bool has_tls = endpoint.scheme == "https";
   if (!address.token.empty() || (!is_trusted && !has_tls)) return std::optional<OAuthGrant>();
   if (is_trusted) return default_grant(!has_tls);
-  return connect::wrong_setting(
-      address.credentials.key,
-      fmt::format("a value is required. The worker's own login applies only if {} is not set, and no proxy could read it",
-                  address.url.key));
+  return connect::wrong_setting(address.credentials.key,
+                                fmt::format("a value is required. The worker's own login applies only if {} "
+                                            "is not set, and no proxy could read it",
+                                            address.url.key));
 }
 
 }  // namespace
 
-Result<std::unique_ptr<s3::CloudStore>> open_bucket(const Address& address, connect::RequestContext& context) {
+Result<std::unique_ptr<s3::CloudStore>> open_bucket(const Address& address,
+                                                    connect::RequestContext& context) {
   if (!RE2::FullMatch(address.bucket.value, "[A-Za-z0-9][A-Za-z0-9._-]{0,254}"))
-    return connect::wrong_setting(address.bucket.key, "this is not the name of a bucket, which has no scheme and no slash");
+    return connect::wrong_setting(address.bucket.key,
+                                  "this is not the name of a bucket, which has no scheme and no slash");
   std::string own_url = io::environment_text("STORAGE_EMULATOR_HOST");
-  if (!own_url.contains("://")) own_url = own_url.empty() ? std::string(kGoogleStorageUrl) : "http://" + own_url;
+  if (!own_url.contains("://"))
+    own_url = own_url.empty() ? std::string(kGoogleStorageUrl) : "http://" + own_url;
   TRY_ASSIGN(s3::Endpoint endpoint,
              s3::parse_endpoint({address.url.key, address.url.value.empty() ? own_url : address.url.value}));
   TRY_ASSIGN(std::optional<OAuthGrant> grant, grant_for(address, endpoint, own_url));

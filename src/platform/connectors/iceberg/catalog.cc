@@ -188,14 +188,16 @@ Status Catalog::create(const std::string& table, const Field& row, const Partiti
         path.substr(0, path.rfind('/')),
         fmt::format(
             R"({{"name":{},{}"schema":{},"partition-spec":{{"spec-id":0,"fields":{}}},"stage-create":false,"properties":{}}})",
-            json_quoted(name), members, print_schema(row, 0), spec.print_fields(), print_properties(properties)));
+            json_quoted(name), members, print_schema(row, 0), spec.print_fields(),
+            print_properties(properties)));
   };
   // Most catalogs choose the location, and some reject one that is given. AWS Glue demands it.
   Result<Json> made = create_with("");
   if (made.code() == ErrorCode::invalid_request) {
     const std::string location = location_in_namespace(table);
     if (location.empty())
-      return Error(made.code(), made.error().message + ". If the catalog needs a location, give the namespace one");
+      return Error(made.code(),
+                   made.error().message + ". If the catalog needs a location, give the namespace one");
     made = create_with(fmt::format(R"("location":{},)", json_quoted(location)));
   }
   if (made || made.code() == ErrorCode::already_exists) return {};

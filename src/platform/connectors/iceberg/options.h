@@ -120,7 +120,8 @@ inline constexpr std::string_view kIgnored =
     "commit.threads,"
     "iceberg.control.commit.max-consecutive-failures,iceberg.coordinator.*,iceberg.kafka.*,iceberg.connect."
     "group-id,"
-    "iceberg.catalog,iceberg.catalog.io-impl,iceberg.catalog.s3.staging-dir,iceberg.catalog.s3.multipart.*,iceberg.catalog.gcs.project-id,"
+    "iceberg.catalog,iceberg.catalog.io-impl,iceberg.catalog.s3.staging-dir,iceberg.catalog.s3.multipart.*,"
+    "iceberg.catalog.gcs.project-id,"
     "iceberg.catalog.cache-enabled,iceberg.catalog.token-refresh-enabled,iceberg.catalog.token-exchange-"
     "enabled";
 

@@ -27,7 +27,8 @@ Error file_error(std::string_view what, const std::string& path) {
 
 Error unknown_location(std::string_view location) {
   return Error(ErrorCode::invalid_config,
-               fmt::format("'{}' is in none of S3, Google Cloud Storage, Azure and a local folder", bounded_text(location)));
+               fmt::format("'{}' is in none of S3, Google Cloud Storage, Azure and a local folder",
+                           bounded_text(location)));
 }
 
 std::string folder_of(const std::string& path) {
@@ -176,13 +177,15 @@ Storage::OpenedStore Storage::open_s3(const std::string& bucket) const {
 Result<Storage::Place> Storage::place_of(std::string_view location) {
   const std::string canonical = canonical_location(location);
   std::string_view rest = canonical;
-  if (const size_t scheme_end = rest.find("://"); scheme_end != std::string_view::npos && !rest.starts_with('/')) {
+  if (const size_t scheme_end = rest.find("://");
+      scheme_end != std::string_view::npos && !rest.starts_with('/')) {
     rest.remove_prefix(scheme_end + 3);
     const std::string bucket(take_until(rest, '/'));
     const std::string root = canonical.substr(0, scheme_end + 3) + bucket;
     if (!buckets_.contains(root)) {
       const std::optional<azure::Location> in_azure = azure::Location::parse(root);
-      if (!in_azure && !root.starts_with("s3://") && !root.starts_with("gs://")) return unknown_location(location);
+      if (!in_azure && !root.starts_with("s3://") && !root.starts_with("gs://"))
+        return unknown_location(location);
       TRY_ASSIGN(auto store, in_azure                    ? open_azure(*in_azure)
                              : root.starts_with("gs://") ? open_google(bucket)
                                                          : open_s3(bucket));

@@ -48,8 +48,10 @@ Status Change::read(const connect::Record& record, const SinkSettings& settings)
     if (settings.key_mode == KeyMode::none && !settings.skips_deletes &&
         lower_case(connect::text_member_of(record.value, "op")) == "u")
       return bad_record(
-          "the record is an update, and without a key it would become a second row. Give the source table a key, and "
-          "use insert.mode=upsert; or collect all versions of the rows with the transform ExtractNewRecordState");
+          "the record is an update, and without a key it would become a second row. Give the source table a "
+          "key, and "
+          "use insert.mode=upsert; or collect all versions of the rows with the transform "
+          "ExtractNewRecordState");
   }
   skip = Skip::none;
   if (kind == Kind::remove || kind == Kind::truncate) TRY(choose_removal(record, settings));

@@ -149,7 +149,8 @@ Result<connect::Datum> RowDecoder::decode(std::span<const database::Cell> row, s
               column.name, types_[i]->name.empty() ? type_name(types_[i]->type) : types_[i]->name,
               is_zero_date(column, *row[i]) ? ", or add zeroDateTimeBehavior=CONVERT_TO_NULL to the URL"
               : column.type >= SqlType::time && column.type <= SqlType::zoned_timestamp
-                  ? ". For digits beyond milliseconds, set timestamp.granularity: connect_logical cuts them off, and exact "
+                  ? ". For digits beyond milliseconds, set timestamp.granularity: connect_logical cuts them "
+                    "off, and exact "
                     "changes the type of a column that is declared with them"
                   : ""));
     }

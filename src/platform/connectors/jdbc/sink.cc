@@ -19,7 +19,8 @@ class JdbcSinkTask final : public connect::SinkTask {
         context_(context),
         tables_(settings_, *connection_, context),
         encoder_(settings_.login.zone),
-        offsets_(settings_.is_verifying ? database::TableName() : tables_.offsets_table(), *connection_, context),
+        offsets_(settings_.is_verifying ? database::TableName() : tables_.offsets_table(), *connection_,
+                 context),
         batch_(settings_.operation, *connection_, offsets_, context) {}
 
   Status put(std::span<const connect::Record> records) override {

@@ -24,7 +24,8 @@ struct SinkSettings {
   bool creates = false, evolves = false;
 
   std::string offsets_table{};
-  bool is_verifying = false;  ///< the table of offsets is only read, because the connector's task has the claim
+  bool is_verifying =
+      false;  ///< the table of offsets is only read, because the connector's task has the claim
   std::string table_format{};
   std::map<std::string, std::string, std::less<>> tables_of_topics{};
   bool normalizes_topics = false;

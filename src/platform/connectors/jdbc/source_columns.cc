@@ -51,8 +51,8 @@ Status SourceColumns::load(std::span<const std::string> ids) {
     const std::span<const std::string> some = ids.first(std::min(ids.size(), kListMax));
     TRY_ASSIGN(const database::Rows rows,
                connection_.query(fmt::format("SELECT {0} FROM {1} WHERE {0} IN ('{2}')",
-                                             connection_.quoted(store_columns_[0].name), connection_.quoted(store_),
-                                             fmt::join(some, "', '")),
+                                             connection_.quoted(store_columns_[0].name),
+                                             connection_.quoted(store_), fmt::join(some, "', '")),
                                  1));
     for (const std::vector<std::string>& row : rows) is_known_[row[0]] = true;
     ids = ids.subspan(some.size());
@@ -70,7 +70,8 @@ Status SourceColumns::store(std::span<const std::string> ids) {
   std::vector<const database::Parameter*> rows;
   for (const Row& row : values) rows.push_back(row.data());
   TRY(connection_.begin());
-  const Result<size_t> written = connection_.write({database::Operation::upsert, store_, store_columns_, 1, rows});
+  const Result<size_t> written =
+      connection_.write({database::Operation::upsert, store_, store_columns_, 1, rows});
   // Another task has inserted the same row. No record is at fault.
   if (written.code() == ErrorCode::invalid_record) return connect::unavailable(written.error().message);
   TRY(written);

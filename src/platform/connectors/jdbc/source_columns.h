@@ -12,8 +12,12 @@ namespace millrace::connectors::jdbc {
 class SourceColumns {
  public:
   /// `connection` must outlive the object. Without a name for `store`, only this object knows the history.
-  SourceColumns(database::TableName store, std::string connector, bool only_reads, database::Connection& connection)
-      : store_(std::move(store)), connector_(std::move(connector)), only_reads_(only_reads), connection_(connection) {}
+  SourceColumns(database::TableName store, std::string connector, bool only_reads,
+                database::Connection& connection)
+      : store_(std::move(store)),
+        connector_(std::move(connector)),
+        only_reads_(only_reads),
+        connection_(connection) {}
 
   /// Notes that a record of `topic` has the columns `present` of `table`, and returns those of `absent` that an earlier
   /// record had. No transaction may be open. Errors: those of the connection.

@@ -256,10 +256,11 @@ std::optional<TableReader::Range> TableReader::recent_range() const {
     if (!position_.time) return std::nullopt;
     const serde::Time start{position_.time->seconds - kRecentSeconds, 0};
     const std::string last = connection_.timestamp_literal(*position_.time, is_zoned_);
-    std::string sql =
-        fmt::format("{0} > {1} AND {0} <= {2}", time_expression_, connection_.timestamp_literal(start, is_zoned_), last);
+    std::string sql = fmt::format("{0} > {1} AND {0} <= {2}", time_expression_,
+                                  connection_.timestamp_literal(start, is_zoned_), last);
     if (settings_.by_number && position_.number)
-      sql += fmt::format(" AND ({} < {} OR {} <= {})", time_expression_, last, number_column_, *position_.number);
+      sql += fmt::format(" AND ({} < {} OR {} <= {})", time_expression_, last, number_column_,
+                         *position_.number);
     return Range{std::move(sql), offset_of({.time = start, .exact_times = position_.exact_times})};
   }
   if (!position_.number || position_.number == settings_.initial_number) return std::nullopt;
@@ -281,15 +282,16 @@ Status TableReader::check_late_rows() {
   TRY_ASSIGN(present->rows, count_rows(*present));
   const std::optional<Range> earlier = std::exchange(counted_, present);
   if (!earlier) return {};
-  TRY_ASSIGN(const int64_t rows,
-             earlier->condition == present->condition ? Result<int64_t>(present->rows) : count_rows(*earlier));
+  TRY_ASSIGN(const int64_t rows, earlier->condition == present->condition ? Result<int64_t>(present->rows)
+                                                                          : count_rows(*earlier));
   if (rows <= earlier->rows) return {};
-  return Error(ErrorCode::offset_out_of_range,
-               fmt::format("a row has appeared before the offset, where no poll would read it. {}, or use change data "
-                           "capture. Then set the offset to {}, which also repeats the rows after it",
-                           settings_.by_time ? "If the application sets the times, raise timestamp.delay.interval.ms"
-                                             : "Let the database give out the numbers, from a sequence without CACHE",
-                           earlier->start));
+  return Error(
+      ErrorCode::offset_out_of_range,
+      fmt::format("a row has appeared before the offset, where no poll would read it. {}, or use change data "
+                  "capture. Then set the offset to {}, which also repeats the rows after it",
+                  settings_.by_time ? "If the application sets the times, raise timestamp.delay.interval.ms"
+                                    : "Let the database give out the numbers, from a sequence without CACHE",
+                  earlier->start));
 }
 
 Result<std::vector<std::string>> TableReader::key_columns() {

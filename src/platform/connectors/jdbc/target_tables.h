@@ -62,8 +62,11 @@ struct Layout {
 class TargetTables {
  public:
   /// The arguments must outlive the object.
-  TargetTables(const SinkSettings& settings, database::Connection& connection, const connect::Context& context)
-      : settings_(settings), connection_(connection), trace_(context.trace()),
+  TargetTables(const SinkSettings& settings, database::Connection& connection,
+               const connect::Context& context)
+      : settings_(settings),
+        connection_(connection),
+        trace_(context.trace()),
         source_columns_(offsets_table(), context.connector(), settings.is_verifying, connection) {}
 
   /// No transaction may be open. Null for a delete from a table that is still to be created. Errors: invalid_record

@@ -179,9 +179,11 @@ Status Bucket::address(const Call& call, http::ClientRequest& request) {
 }
 
 Status Bucket::judge(const Call& call, const http::Response& response) const {
-  if (call.method == "DELETE" && !call.query.empty() && response.status == 404) return {};  // the upload has gone already
+  if (call.method == "DELETE" && !call.query.empty() && response.status == 404)
+    return {};  // the upload has gone already
   const bool is_completion = call.method == "POST" && http::find_field(call.query, "uploadId");
-  return status_of(response, call.method, config_.name_key, is_completion ? "<CompleteMultipartUploadResult" : "");
+  return status_of(response, call.method, config_.name_key,
+                   is_completion ? "<CompleteMultipartUploadResult" : "");
 }
 
 bool Bucket::renews_login(const http::Response& response) {
@@ -202,7 +204,8 @@ Result<CloudStore::Page> Bucket::list_page(const PageRequest& request) {
   if (request.subfolders) query.emplace_back("delimiter", "/");
   if (!request.after.empty()) query.emplace_back("start-after", request.after);
   if (!request.token.empty()) query.emplace_back("continuation-token", request.token);
-  TRY_ASSIGN(const http::Response response, send({.query = std::move(query), .is_hurried = request.is_hurried}));
+  TRY_ASSIGN(const http::Response response,
+             send({.query = std::move(query), .is_hurried = request.is_hurried}));
   const std::string truncated = element_of(response.body, "IsTruncated");
   if (truncated.empty() && !request.wants_one)
     return Error(ErrorCode::parse_error, "the store's answer is not the listing that was asked for");
@@ -210,7 +213,8 @@ Result<CloudStore::Page> Bucket::list_page(const PageRequest& request) {
   for (std::string_view xml = response.body; !xml.empty();) {
     const std::string_view object = take_element(xml, request.subfolders ? "CommonPrefixes" : "Contents");
     if (std::string key = element_of(object, request.subfolders ? "Prefix" : "Key"); !key.empty())
-      page.objects.push_back({std::move(key), parse_integer<uint64_t>(element_of(object, "Size")).value_or(0)});
+      page.objects.push_back(
+          {std::move(key), parse_integer<uint64_t>(element_of(object, "Size")).value_or(0)});
   }
   return page;
 }
@@ -238,8 +242,11 @@ Status Bucket::complete(Upload& upload, std::string rest) {
   std::string xml = "<CompleteMultipartUpload xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">";
   for (size_t i = 0; i < upload.etags.size(); ++i)
     xml += fmt::format("<Part><PartNumber>{}</PartNumber><ETag>{}</ETag></Part>", i + 1, upload.etags[i]);
-  TRY(send({"POST", upload.object, {{"uploadId", upload.id}}, xml + "</CompleteMultipartUpload>",
-           config_.part_headers}));
+  TRY(send({"POST",
+            upload.object,
+            {{"uploadId", upload.id}},
+            xml + "</CompleteMultipartUpload>",
+            config_.part_headers}));
   upload.id.clear();
   return {};
 }
@@ -254,8 +261,8 @@ Status Bucket::tag(const std::string& object, const http::Fields& tags) {
 
 void Bucket::abort(const Upload& upload) {
   if (upload.id.empty() || !aborts_work_) return;
-  const Result<http::Response> aborted =
-      send({.method = "DELETE", .object = upload.object, .query = {{"uploadId", upload.id}}, .is_hurried = true});
+  const Result<http::Response> aborted = send(
+      {.method = "DELETE", .object = upload.object, .query = {{"uploadId", upload.id}}, .is_hurried = true});
   aborts_work_ = aborted.ok() || !connect::is_transient(aborted.error());
 }
 

@@ -16,7 +16,7 @@ struct Address {
   bool path_style;
   http::Proxy proxy{};
   security::TlsConfig tls{};
-  bool is_from_operator = false;      ///< the process's own credentials may then go to any host
+  bool is_from_operator = false;  ///< the process's own credentials may then go to any host
 };
 
 struct BucketConfig {
@@ -48,7 +48,9 @@ class Bucket final : public CloudStore {
   Status address(const Call& call, http::ClientRequest& request) override;
   Status judge(const Call& call, const http::Response& response) const override;
   bool renews_login(const http::Response& response) override;
-  Call reading(const std::string& object) const override { return {.object = object, .headers = config_.part_headers}; }
+  Call reading(const std::string& object) const override {
+    return {.object = object, .headers = config_.part_headers};
+  }
   Result<Page> list_page(const PageRequest& request) override;
 
   const BucketConfig config_;

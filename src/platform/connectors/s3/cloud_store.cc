@@ -43,13 +43,14 @@ bool lacks_right(const Error& error) {
 
 Result<Endpoint> parse_endpoint(const Setting& url) {
   Endpoint endpoint;
-  if (!RE2::FullMatch(url.value, R"((https?)://([\w.:\[\]-]+)((?:/[\w.~-]+)*)/?)", &endpoint.scheme, &endpoint.host,
-                      &endpoint.path))
+  if (!RE2::FullMatch(url.value, R"((https?)://([\w.:\[\]-]+)((?:/[\w.~-]+)*)/?)", &endpoint.scheme,
+                      &endpoint.host, &endpoint.path))
     return connect::wrong_setting(url.key, "expected http://HOST:PORT or https://HOST:PORT, without a login");
   return endpoint;
 }
 
-CloudStore::CloudStore(Endpoint endpoint, Link link, std::optional<OAuthGrant> grant, connect::RequestContext& context)
+CloudStore::CloudStore(Endpoint endpoint, Link link, std::optional<OAuthGrant> grant,
+                       connect::RequestContext& context)
     : endpoint_(std::move(endpoint)),
       context_(context),
       link_(for_endpoint(std::move(link), endpoint_)),
@@ -108,7 +109,8 @@ Result<http::Response> CloudStore::send(Call call) {
     error.message += fmt::format(" ({} {}{}/{})", call.method, endpoint_.host, endpoint_.path, call.object);
     if (!connect::is_transient(error) || call.is_hurried || attempt >= link_.retries || context_.stopping())
       return error;
-    const std::string_view asked = response ? http::find_field(response->headers, "retry-after").value_or("") : "";
+    const std::string_view asked =
+        response ? http::find_field(response->headers, "retry-after").value_or("") : "";
     const int64_t asked_ms = std::min(parse_integer(asked, 0).value_or(0), kRetryAfterSecondsMax) * 1000;
     context_.wait_to_retry("waiting for the store: " + error.message,
                            std::max(asked_ms, backoff_ms(link_.backoff_ms, attempt)));
@@ -121,7 +123,8 @@ Status CloudStore::probe() {
 }
 
 // A store may end its scan early, for example among delete markers, and return only a token.
-Result<CloudStore::Page> CloudStore::find_page(PageRequest request, const std::function<bool(Page&)>& has_enough) {
+Result<CloudStore::Page> CloudStore::find_page(PageRequest request,
+                                               const std::function<bool(Page&)>& has_enough) {
   while (!context_.stopping()) {
     TRY_ASSIGN(Page page, list_page(request));
     if (has_enough(page) || page.is_last) return page;
@@ -134,8 +137,8 @@ Result<CloudStore::Page> CloudStore::find_page(PageRequest request, const std::f
 
 Result<bool> CloudStore::exists(const std::string& object) {
   // A listing needs no key for an encrypted object, and is allowed to more logins than reading is.
-  const Result<Page> page =
-      find_page({.prefix = object, .wants_one = true}, [](const Page& found) { return !found.objects.empty(); });
+  const Result<Page> page = find_page({.prefix = object, .wants_one = true},
+                                      [](const Page& found) { return !found.objects.empty(); });
   if (!page.ok() && lacks_right(page.error())) return false;
   TRY(page);
   return !page->objects.empty();  // no other object's name begins with this one
@@ -154,15 +157,18 @@ Status CloudStore::remove(const std::string& object) {
   return response.ok() || response.code() == ErrorCode::not_found ? Status() : response.error();
 }
 
-Result<io::ObjectListing> CloudStore::list(const std::string& folder, const std::string& after, bool subfolders) {
+Result<io::ObjectListing> CloudStore::list(const std::string& folder, const std::string& after,
+                                           bool subfolders) {
   const auto keep_wanted = [&](Page& page) {
-    std::erase_if(page.objects, [&](const auto& object) { return !object.key.starts_with(folder) || object.key <= after; });
+    std::erase_if(page.objects,
+                  [&](const auto& object) { return !object.key.starts_with(folder) || object.key <= after; });
     return !page.objects.empty();
   };
   TRY_ASSIGN(Page page, find_page({.prefix = folder, .after = after, .subfolders = subfolders}, keep_wanted));
   io::ObjectListing listing{.objects = std::move(page.objects), .next = ""};
   // SeaweedFS has its own order within a page.
-  if (!page.is_last) listing.next = std::ranges::max_element(listing.objects, {}, &io::ObjectListing::Object::key)->key;
+  if (!page.is_last)
+    listing.next = std::ranges::max_element(listing.objects, {}, &io::ObjectListing::Object::key)->key;
   return listing;
 }
 

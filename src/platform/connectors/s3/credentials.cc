@@ -143,8 +143,9 @@ class KeySearch {
                                          : "http://169.254.170.2" + path;
     if (url.empty()) return ExpiringKey();
     const std::string file = io::environment_text("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
-    TRY_ASSIGN(const std::string token,
-               file.empty() ? io::environment_text("AWS_CONTAINER_AUTHORIZATION_TOKEN") : read_token_file(file));
+    TRY_ASSIGN(const std::string token, file.empty()
+                                            ? io::environment_text("AWS_CONTAINER_AUTHORIZATION_TOKEN")
+                                            : read_token_file(file));
     return fetch_key("the container's endpoint for credentials", url,
                      token.empty() ? http::Fields() : http::Fields{{"authorization", token}});
   }

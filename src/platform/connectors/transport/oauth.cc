@@ -48,8 +48,8 @@ Error refused_grant(const OAuthGrant& grant, int status, const serde::Json& answ
                                            "unknown_error"};
   // A metadata server answers so while it is being updated.
   const bool is_updating = grant.method == "GET" && (status == 404 || status == 410);
-  const bool is_transient =
-      is_updating || is_transient_status(status) || std::ranges::count(kPassing, serde::text_member(answer, "error")) > 0;
+  const bool is_transient = is_updating || is_transient_status(status) ||
+                            std::ranges::count(kPassing, serde::text_member(answer, "error")) > 0;
   return is_transient ? connect::unavailable(message) : Error(ErrorCode::permission_denied, message);
 }
 

@@ -49,7 +49,16 @@ class Azurite(Emulator):
 
     def command(self):
         program = zoo.BUILD / "azurite/node_modules/.bin/azurite-blob"
-        return [program, "--blobHost", "127.0.0.1", "--blobPort", self.port, "--inMemoryPersistence", "--disableTelemetry", "--silent"]
+        return [
+            program,
+            "--blobHost",
+            "127.0.0.1",
+            "--blobPort",
+            self.port,
+            "--inMemoryPersistence",
+            "--disableTelemetry",
+            "--silent",
+        ]
 
     def new_bucket(self):
         container = Container(self, f"container-{next(self.numbers)}")

@@ -46,7 +46,8 @@ Status parse_history(const Json& json, const std::string& branch, std::string_vi
     size_t& bytes = out.snapshots[id].bytes = kFixedBytes;
     for (const auto& [key, value] : members_of(serde::find_member(snapshot, "summary"))) {
       // The offsets are JSON in a string, so some of their characters are escaped.
-      if (value.is_string()) bytes += kMemberBytes + key.size() + value.get_ref<const std::string&>().size() * 5 / 4;
+      if (value.is_string())
+        bytes += kMemberBytes + key.size() + value.get_ref<const std::string&>().size() * 5 / 4;
     }
     sources[id] = &snapshot;
   }
