@@ -2,7 +2,6 @@
 
 import datetime
 import itertools
-import json
 import re
 import time
 
