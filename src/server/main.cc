@@ -178,10 +178,10 @@ class SqlCommandLine {
         ->type_name("NAME")
         ->excludes("--command-config");
     sql_->add_option("--query-row-limit", options_.row_limit, "End each SELECT after this many rows")
-        ->check(CLI::NonNegativeNumber);
+        ->check(CLI::Range(0, INT32_MAX));
     sql_->add_option("--query-timeout", options_.query_timeout_ms,
                      "End each query after this many milliseconds")
-        ->check(CLI::NonNegativeNumber);
+        ->check(CLI::Range(0, INT32_MAX));
   }
 
   CLI::App* sql_;
