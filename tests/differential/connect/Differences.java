@@ -9,7 +9,7 @@ import org.apache.kafka.connect.data.SchemaAndValue;
 import org.apache.kafka.connect.data.Values;
 import org.apache.kafka.connect.json.JsonConverter;
 
-/** The differences that are meant. The guides in docs/guides/connect give the reasons at more length. */
+/** The differences that are meant. docs/reference/differences-from-kafka-connect.md gives the reasons at more length. */
 final class Differences {
   static final Pattern TIME = Pattern.compile("\\d{4}-\\d\\d-\\d\\d(T\\d\\d:\\d\\d:\\d\\d\\.\\d{3}Z)?|\\d\\d:\\d\\d:\\d\\d\\.\\d{3}Z");
 

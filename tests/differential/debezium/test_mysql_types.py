@@ -1,5 +1,5 @@
 """Generated tables of every type, changes and DDL in MariaDB and MySQL: our records beside Debezium's. Each rule of
-`is_explained` is a difference that docs/guides/connect/cdc-mysql.md lists."""
+`is_explained` is a difference that docs/reference/differences-from-debezium.md lists."""
 
 import json
 import random

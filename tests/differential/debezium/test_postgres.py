@@ -53,7 +53,7 @@ def begin(server, run):
 
 
 def is_documented(path, theirs, ours):
-    """The differences that docs/guides/connect/cdc-postgresql.md lists, as far as these tests meet them."""
+    """The differences that docs/reference/differences-from-debezium.md lists, as far as these tests meet them."""
     as_iso_text = [
         ("00:00:00Z", "24:00:00Z"),
         ("+292278994-08-16T23:00:00Z", "infinity"),

@@ -76,7 +76,7 @@ def server(tmp_path_factory):
 
 
 def without_known_differences(side, topic, records):
-    """Those of docs/guides/connect/cdc.md."""
+    """Those of docs/reference/differences-from-debezium.md."""
     for record in records if side == "java" else []:
         if record["headers"][-2:] == [["__op", "d"]] * 2:
             record["headers"].pop()

@@ -88,7 +88,7 @@ def test_an_offset_file_is_taken_over_and_given_back(broker, folder):
     assert len(consume(f"127.0.0.1:{broker.port}", "lines")) == 3
 
 
-# Members that differ on purpose, or from run to run. docs/guides/connect/from-kafka-connect.md has the reasons.
+# Members that differ on purpose, or from run to run. docs/reference/differences-from-kafka-connect.md has the reasons.
 OURS_ONLY = {"activity", "lag"}
 UNCOMPARED = {"worker_id", "version", "commit", "message", "last_modified"}
 # The status of Java's worker and of ours, where they differ on purpose.

@@ -7,7 +7,7 @@ import pytest
 
 from lib.pipelines.postgres_types import SETUP, TYPES, literal
 
-# The sink has no such columns, or the record has another form of the value. docs/guides/connect/cdc.md lists them.
+# The sink has no such columns, or the record has another form of the value. docs/reference/connector-types.md lists them.
 CONVERTED = ("bit", "varbit", "timetz", "hstore", "point", "box", "lseg", "path", "polygon", "circle", "line")
 POSTGRES = {kind: values for kind, values in TYPES.items() if not kind.startswith(CONVERTED)} | {
     "numeric": [*TYPES["numeric"], "9" * 900, "-0." + "0" * 300 + "1"],
