@@ -5,6 +5,7 @@
 
 #include "base/strings/hex.h"
 #include "base/strings/text.h"
+#include "io/disk.h"
 #include "io/folder_store.h"
 #include "io/posix_clock.h"
 #include "io/posix_host.h"

@@ -6,6 +6,7 @@
 #include "platform/connect/api/members.h"
 #include "platform/connect/api/schemas.h"
 #include "platform/connectors/ambiguous_decimal.h"
+#include "platform/serde/codec.h"
 #include "platform/serde/decimal.h"
 
 namespace millrace::connectors {
