@@ -29,9 +29,9 @@ std::string partitions_text(int64_t count) {
   return fmt::format("{} partition{}", count, count == 1 ? "" : "s");
 }
 
-class ClusterCheck {
+class HealthCheck {
  public:
-  ClusterCheck(Session& session, const ClusterState& state) : session_(session), state_(state) {}
+  HealthCheck(Session& session, const ClusterState& state) : session_(session), state_(state) {}
 
   Result<ClusterHealth> run() {
     TRY(check_brokers());
@@ -243,7 +243,7 @@ bool ClusterHealth::is_drained(int32_t broker) const {
 }
 
 Result<ClusterHealth> check_cluster(Session& session, const ClusterState& state) {
-  return ClusterCheck(session, state).run();
+  return HealthCheck(session, state).run();
 }
 
 }  // namespace millrace::client
