@@ -124,7 +124,7 @@ def test_protobuf_keeps_a_null(platform, folder):
     source = {"connector.class": "JdbcSource", "table.whitelist": "t", **db.login(), **protobuf}
     platform.worker.create("in", source)
     platform.worker.create("out", {"connector.class": "FileStreamSink", "file": "out.txt", "topics": "t", **protobuf})
-    platform.worker.await_committed("out", 2)
+    platform.worker.wait("out", lambda: platform.worker.committed("out") >= 2)
     assert (folder / "out.txt").read_text().split()[:2] == ["Struct{id=1}", "Struct{id=2,n=0}"]
     platform.worker.create("unmarked", source | {"topic.prefix": "u", "value.converter.optional.for.nullables": "false"})
     platform.worker.await_task("unmarked", "FAILED", "null")
