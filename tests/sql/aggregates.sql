@@ -23,7 +23,7 @@ INSERT INTO sales VALUES ('b', NULL, 100);
 INSERT INTO sales VALUES ('c', 'Nut', 2);
 INSERT INTO sales VALUES ('d', 'NUT', 4);
 --@consume: T | NUT | 4
---@consume: T | \x00\x00 | null
+ASSERT VALUES t VALUES (NULL, NULL);
 --@consume: T | NUT | 6
 --@consume: T | NUT | 10
 --@end: t

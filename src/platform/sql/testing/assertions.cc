@@ -19,7 +19,7 @@ namespace {
 Result<streams::Record> read_as_query(const streams::TestRecord& raw, const SourcePtr& source,
                                       const SchemasPtr& schemas, Arena& arena) {
   const PlanInput input{source, std::vector<bool>(kFirstColumnSlot + source->columns.size(), true),
-                        internal_key(source->key.columns), true};
+                        source->key.holds_null ? source->key : internal_key(source->key.columns), true};
   streams::Record read;
   streams::TopologyBuilder builder("assertion");
   const streams::Stream rows =
