@@ -159,7 +159,7 @@ def azure_error(status, code, detail=""):
 
 
 @pytest.mark.parametrize(
-    ("settings", "answers"),
+    ("config", "answers"),
     [
         (
             AZURE,
@@ -174,17 +174,17 @@ def azure_error(status, code, detail=""):
     ],
     ids=["Azure", "Google"],
 )
-def test_a_write_is_repeated_until_it_is_confirmed(sink, cloud, settings, answers):
+def test_a_write_is_repeated_until_it_is_confirmed(sink, cloud, config, answers):
     cloud.writes = list(answers)
     sink.kill_and_start(**cloud.environment())
     sink.produce([0])
-    sink.create(settings)
+    sink.create(config)
     sink.await_committed(1)
     assert cloud.stored == ["0\n"]
 
 
 @pytest.mark.parametrize(
-    ("settings", "pages", "token"),
+    ("config", "pages", "token"),
     [
         (
             AZURE,
@@ -202,11 +202,11 @@ def test_a_write_is_repeated_until_it_is_confirmed(sink, cloud, settings, answer
     ],
     ids=["Azure", "Google"],
 )
-def test_an_empty_page_does_not_end_a_listing(sink, cloud, settings, pages, token):
+def test_an_empty_page_does_not_end_a_listing(sink, cloud, config, pages, token):
     cloud.listings = list(pages)
     sink.kill_and_start(**cloud.environment())
     sink.produce([0])
-    sink.create(settings)
+    sink.create(config)
     assert "t+0+0000000000.json" in sink.await_failure()
     assert not cloud.stored and cloud.requests[-1].query[token] == "more"
 

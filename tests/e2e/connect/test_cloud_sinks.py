@@ -22,10 +22,10 @@ def fake_gcs(tmp_path_factory):
         yield started
 
 
-@pytest.mark.parametrize(("server", "prefix"), [("azurite", "az"), ("fake_gcs", "gcs")])
-def test_each_record_is_in_one_object(request, sink, server, prefix):
+@pytest.mark.parametrize("prefix", ["az", "gcs"])
+def test_each_record_is_in_one_object(sink, azurite, fake_gcs, prefix):
     """The first object has several parts, whose size is no multiple of Google's chunks."""
-    bucket = request.getfixturevalue(server).new_bucket()
+    bucket = {"az": azurite, "gcs": fake_gcs}[prefix].new_bucket()
     values = [random.randbytes(900_000) for _ in range(14)] + [b"small %d" % n for n in range(14)]
     sink.produce(values[:20])
     sink.create(bucket.settings, BYTES, {"flush.size": 14, f"{prefix}.part.size": (5 << 20) + 1})

@@ -97,9 +97,9 @@ def test_a_row_that_appears_before_the_offset_stops_the_source(platform, db, mod
     worker = platform.worker
     with db.session() as first:
         first.run("INSERT INTO t (at) VALUES ('2026-01-01 12:00:00')")
-        db.run("INSERT INTO t (at) VALUES ('2026-01-01 12:00:09')")
+        db.run("INSERT INTO t (at) SELECT '2026-01-01 12:00:09' FROM generate_series(1, 4)")  # all that the offset remembers
         worker.create("in", SOURCE | mode | PLAIN_JSON | db.login())
-        await_ids(platform, [1, 11])
+        await_ids(platform, [1, 11, 12, 13, 14])
         first.run("INSERT INTO t (at) VALUES ('2026-01-01 12:00:05')")
     trace = worker.await_task("in", "FAILED", "a row has appeared before the offset")["trace"]
     offset = json.JSONDecoder().raw_decode(trace.partition("set the offset to ")[2])[0]
@@ -107,7 +107,7 @@ def test_a_row_that_appears_before_the_offset_stops_the_source(platform, db, mod
     change = {"offsets": [{"partition": {"protocol": "1", "table": "public.t"}, "offset": offset}]}
     assert_becomes(lambda: worker.call("PATCH", "/connectors/in/offsets", change)[0], 200, "the offset is set")
     worker.set_state("in", "resume")
-    await_ids(platform, [1, 1, 2, 11, 11])
+    await_ids(platform, sorted([2, *[1, 11, 12, 13, 14] * 2]))
 
 
 def test_sqlite_cuts_no_time(platform, folder):

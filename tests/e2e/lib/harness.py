@@ -120,7 +120,7 @@ def passed_on(settings):
     arguments, environment = [], dict(OWN_ENVIRONMENT)
     for setting in settings:
         key, _, value = setting.partition("=")
-        if key.endswith((".password", ".key", ".secret", ".jaas.config", ".user.info")):
+        if key.endswith((".password", ".key", ".secret", ".jaas.config", ".user.info", ".connection.string")):
             environment["MILLRACE_" + key.upper().replace("_", "__").replace("-", "___").replace(".", "_")] = value
         else:
             arguments += ["--set", setting]

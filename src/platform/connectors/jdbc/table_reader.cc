@@ -226,9 +226,10 @@ Status TableReader::check_last_rows(int64_t server_start, connect::SourceBatch& 
     return Error(
         ErrorCode::offset_out_of_range,
         fmt::format(
-            "other rows now have the numbers that were read last, as after a refill or a restore, so "
-            "rows up to number {} may be missing from the topic. Reset the offsets to read all rows "
-            "again. If those rows were only updated, remove last_rows and replaced_up_to from the offset",
+            "other rows now have the numbers that were read last, or stand between them, as after a refill, "
+            "a restore or with a sequence that has a CACHE. So rows up to number {} may be missing from the "
+            "topic. Reset the offsets to read all rows again. If rows were only updated, remove last_rows "
+            "and replaced_up_to from the offset",
             number));
   };
   if (position_.replaced_up_to) return replaced(*position_.replaced_up_to);
