@@ -78,6 +78,8 @@ def test_a_table_that_loses_its_key_ends_compaction(shop):
     shop.start_source()
     shop.worker.wait("shop", shop.messages)
     shop.run("ALTER TABLE orders DROP PRIMARY KEY; INSERT INTO orders VALUES (1, 1)")
+    shop.worker.await_task("shop", "FAILED", "Refill the copies")
+    shop.worker.call("POST", "/connectors/shop/restart?includeTasks=true")
     shop.worker.wait("shop", lambda: any(message.key() is None for message in shop.messages()))
 
 

@@ -237,7 +237,7 @@ VALID_DDL = [
 @on(MARIADB)
 def test_valid_ddl_is_followed_without_the_server(capture):
     capture.run("CREATE TABLE t (id int PRIMARY KEY)")
-    capture.start()
+    capture.start({"skipped.operations": "d"})  # or it would stop when the table loses its key
     capture.stop()
     steps = "".join(f"{sql}; INSERT INTO t (id) VALUES ({i});" for i, sql in enumerate(VALID_DDL))
     capture.run_apart(f"SET sql_mode = ''; {steps} DROP TABLE t")

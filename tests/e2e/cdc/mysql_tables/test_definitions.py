@@ -51,7 +51,7 @@ def test_old_rows_get_old_definitions(follower):
         "CREATE TABLE IF NOT EXISTS u (id INT, gone INT); INSERT INTO u VALUES (1, 2); ALTER TABLE u DROP gone;"
         "CREATE TABLE IF NOT EXISTS u (other DATE); INSERT INTO u VALUES (3)"
     )
-    follower.start()
+    follower.start({"skipped.operations": "d"})  # or it would stop when t loses its key
     assert [(key and key["payload"], value["payload"]["after"]) for key, value in follower.records("t")] == [
         ({"id": 1}, {"id": 1, "a": "x", "b": -1}),
         ({"id": 2}, {"c": 4294967295, "id": 2, "a": "x"}),
