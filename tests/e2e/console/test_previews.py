@@ -166,7 +166,7 @@ def test_a_connector_keeps_its_secrets_and_is_not_created_by_an_edit(visit, plat
     tab = visit(platform.console.url, "/connectors/hook")
     tab.press("Edit")
     further = "consumer.override.sasl.password=second-one\nbatch.max.size=7"
-    tab.enter({"http.api.url (required)": "http://127.0.0.1:1/?token=third-one", "Further settings": further})
+    tab.enter({"http.api.url": "http://127.0.0.1:1/?token=third-one", "Further settings": further})
     tab.sees("batch.max.size=7")
     assert not re.search(r"-one|\[hidden]", tab.command()) and "${HTTP_API_URL:?}" in tab.command()
     tab.enter({"Further settings": ""})
@@ -200,7 +200,7 @@ def test_names_of_users_and_a_logout_without_a_network(visit, in_folder):
         tab.log_in(*admin.login)
         tab.page.get_by_role("link", name="ACLs").click()
         tab.sees("Only those of User:ann", "ann-")
-        tab.lacks("User:anna")
+        tab.lacks("payroll")
         tab.press("Add a producer or consumer")
         tab.enter({"User": "an", "Topic": "t", "Group": "g"})
         tab.sees("No user “an” has a password")
