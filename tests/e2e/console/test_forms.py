@@ -376,7 +376,7 @@ def test_groups(tab, dev, name, beginning):
 def test_connectors(tab, dev, name):
     worker, kind = dev.worker, "io.confluent.connect.jdbc.JdbcSinkConnector"
     fill(dev, name, [json.dumps({"id": n}) for n in range(5)])
-    config = lambda: worker.get(worker.path(name, "/config"))[1]  # noqa: E731
+    config = lambda: worker.get(worker.path(name, "/config?secrets=true"))[1]  # noqa: E731
     state = lambda: worker.get(worker.path(name, "/status"))[1]["connector"]["state"]  # noqa: E731
     further = {"auto.create": "true", "insert.mode": "upsert", "pk.mode": "record_value", "pk.fields": "id", **PLAIN_JSON}
     typed = {"topics": name, "connection.url": f"jdbc:sqlite:{name}.db", "connection.password": "it's $ecret"}

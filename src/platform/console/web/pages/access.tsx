@@ -52,6 +52,7 @@ function aclCommand(verb: string, acl: Acl) {
     "--operation",
     word(acl.operation).replace(" ", "-"),
     acl.permission === "DENY" && "--deny",
+    verb === "remove" && "--yes",
   );
 }
 
@@ -277,7 +278,7 @@ function Users() {
             verb="Delete"
             confirm={name}
             close={close}
-            command={command("user", "delete", named(name))}
+            command={command("user", "delete", named(name), "--yes")}
             submit={() => change("DELETE", pathOf("users", name))}
           >
             <p>The user's ACLs and quotas remain.</p>

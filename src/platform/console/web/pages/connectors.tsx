@@ -296,7 +296,7 @@ function Offsets({ name, connector }: { name: string; connector: Connector }) {
       confirm={name}
       close={close}
       submit={() => change("DELETE", pathOf("connectors", name, "/offsets"))}
-      command={command("connect", "offsets", named(name), "--reset")}
+      command={command("connect", "offsets", named(name), "--reset", "--yes")}
     >
       <p>When the connector is resumed, it starts like a new connector and may repeat all of its work.</p>
     </Form>
@@ -441,7 +441,7 @@ export function ConnectorPage({ name }: { name: string }) {
       verb="Delete"
       confirm={name}
       close={close}
-      command={command("connect", "delete", named(name))}
+      command={command("connect", "delete", named(name), "--yes")}
       submit={() => change("DELETE", pathOf("connectors", name)).then(() => (go("connectors"), announce(leftover)))}
     >
       <p>Its offsets stay, so a new connector of this name continues where it has stopped.</p>

@@ -298,7 +298,7 @@ export function GroupPage({ name }: { name: string }) {
       verb="Delete"
       confirm={name}
       close={close}
-      command={command("group", "delete", named(name))}
+      command={command("group", "delete", named(name), "--yes")}
       submit={() => change("DELETE", pathOf("groups", name)).then(() => go("groups"))}
     >
       <p>Its offsets are deleted. A consumer that joins it later starts as auto.offset.reset says.</p>

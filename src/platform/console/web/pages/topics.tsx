@@ -201,6 +201,7 @@ function Trim({ close, ...shown }: Close & { topic: Topic }) {
         option("--partition", partition),
         "--before",
         offset || "end",
+        "--yes",
       )}
     >
       <div class="pair">
@@ -220,7 +221,7 @@ function Delete({ topic, close }: Close & { topic: Topic }) {
       verb="Delete"
       confirm={topic.name}
       close={close}
-      command={command("topic", "delete", named(topic.name))}
+      command={command("topic", "delete", named(topic.name), "--yes")}
       submit={() => change("DELETE", topicPath(seen)).then(() => go("topics"))}
     >
       <Deletion of={(seen.id === topic.id ? topic : seen).partitions} />

@@ -39,7 +39,13 @@ function EditSetting({ resets, close, ...shown }: Close & { topic: Topic; of: Se
       disabled={!preview.data}
       confirm={deleted ? topic.name : undefined}
       submit={() => change("PATCH", topicPath(topic, "/config"), { ...body, seen: { [of.name]: of.value } })}
-      command={command("topic", "alter", named(topic.name), resets ? ["--unset", of.name] : ["--set", `${of.name}=${value}`])}
+      command={command(
+        "topic",
+        "alter",
+        named(topic.name),
+        resets ? ["--unset", of.name] : ["--set", `${of.name}=${value}`],
+        !!deleted && "--yes",
+      )}
     >
       <p>{of.doc}</p>
       {resets ? (
