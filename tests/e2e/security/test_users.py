@@ -129,8 +129,8 @@ def check_restart(cluster, node):
     admin = session(node, "admin")
     token = tokens(admin)[0]
     admin.alter_config("", {"plugin.passphrase": "plugin-password"}, kind=4)
-    set_password(admin, "admin", "changed-password")
     ask(admin, "AlterUserScramCredentials", 0, Deletions=[{"Name": "eve", "Mechanism": 1}])
+    set_password(admin, "admin", "changed-password")
     for n in cluster.nodes.values():
         n.kill()
     start(cluster)
