@@ -119,7 +119,8 @@ class History:
     def compare(self):
         if self.is_stopped:
             self.stop_or_resume()
-        self.shop.assert_equal(f"id, {self.column}, md5(doc)", "customers", 120)
+        digest = "md5(doc)" if self.shop.is_postgres else "sha2(doc, 256)"  # MySQL 9.6 has no md5()
+        self.shop.assert_equal(f"id, {self.column}, {digest}", "customers", 120)
 
     def printed(self, number, kind):
         """A column of `orders`, in a form that does not depend on the type of the copy's column."""
