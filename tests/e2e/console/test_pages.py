@@ -201,7 +201,7 @@ def test_the_catalogue_of_connectors(tab):
     tab.go("/connectors")
     values = {"Kind": "io.confluent.connect.gcs.GcsSinkConnector", "topics": "mine"}
     tab.form("Create a connector", "Fill in the example", values, closes=False)
-    tab.sees("not tried against the real service")
+    tab.sees("tried against an emulator")
     tab.sees("gcs.bucket.name=lake")
     tab.sees("topics=mine")
 
