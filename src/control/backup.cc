@@ -14,18 +14,39 @@ Error changed_meanwhile(std::string what) {
   return Error(ErrorCode::invalid_update_version, std::move(what) + "; try again");
 }
 
+constexpr size_t kLoansMax = 1'000;  // of one point
+
+// The earlier points still need its loans.
+void remove_point(int64_t number, Draft& draft) {
+  const meta::Image image = draft.image();
+  const std::vector<meta::Loan>& loans = image.points().find(number)->loans;
+  draft.add(meta::PointRecord{number});
+  if (loans.empty()) return;
+  meta::PointRecord earlier;
+  image.points().scan(int64_t{0}, [&](int64_t other, const meta::RestorePoint& point) {
+    if (other < number) earlier = {other, point};
+    return other < number;
+  });
+  if (!earlier.point) return;
+  earlier.point->loans.append_range(loans);
+  draft.add(std::move(earlier));
+}
+
 // The collectors keep only what the oldest point and later states reach. So a point must take its states after all earlier
 // points have taken theirs, and while the collectors know of it.
-Status add_point(const meta::PointRecord& record, size_t points_max, Draft& draft) {
-  const meta::Image& image = draft.image();
+Status add_point(meta::PointRecord record, size_t points_max, Draft& draft) {
+  const meta::Image image = draft.image();
   const int64_t last_number = image.last_point_number();
   const meta::RestorePoint* last = image.points().find(last_number);
   const bool is_begun = last != nullptr && !last->is_finished();
   if (!record.point) {
-    if (!image.points().contains(record.number)) return {};
-  } else if (record.point->is_finished()) {
+    if (image.points().contains(record.number)) remove_point(record.number, draft);
+    return {};
+  }
+  if (record.point->is_finished()) {
     if (!is_begun || record.number != last_number)
       return changed_meanwhile("another restore point was begun");
+    record.point->loans = last->loans;
   } else {
     if (record.number <= last_number) return changed_meanwhile("another restore point was begun");
     if (image.points().size() >= points_max)
@@ -33,9 +54,50 @@ Status add_point(const meta::PointRecord& record, size_t points_max, Draft& draf
           ErrorCode::policy_violation,
           fmt::format("There are {} restore points. Lower backup.retention.ms or raise backup.interval.ms",
                       points_max));
-    if (is_begun) draft.add(meta::PointRecord{last_number});
+    if (is_begun) remove_point(last_number, draft);
   }
-  draft.add(record);
+  draft.add(std::move(record));
+  return {};
+}
+
+// Several brokers notice at once that a timeline is due, and one is enough.
+void begin_timeline(const CommitPoints& request, Draft& draft) {
+  meta::Timelines timelines = draft.image().timelines();
+  if (request.parent != timelines.current() || timelines.contains(request.timeline)) return;
+  if (timelines.ancestry.size() == meta::Timelines::kMax)
+    timelines.ancestry.erase(timelines.ancestry.begin());
+  timelines.ancestry.push_back({request.timeline, draft.image().last_point_number()});
+  timelines.term = draft.image().applied_term();
+  draft.add(meta::TimelinesRecord{std::move(timelines)});
+}
+
+// The points after that of the request do not know the new topic, and one of them becomes the oldest.
+Status lend_objects(const RestoreTopics& request, Draft& draft) {
+  const meta::Image image = draft.image();
+  if (image.format_level() < meta::kFormatTimelines) {
+    meta::RestorePoint point = *image.points().find(request.point);
+    point.expires_with = image.last_point_number();
+    draft.add(meta::PointRecord{request.point, std::move(point)});
+    return {};
+  }
+  meta::Loan loan{{request.source}};
+  request.wanted.tiers().for_each([&](const meta::TierKey& key, const meta::TierRef& state) {
+    if (request.wanted.partition(key.topic_id, key.partition) == nullptr) return;
+    const auto number = static_cast<size_t>(key.partition.v);
+    loan.manifests.resize(std::max(loan.manifests.size(), number + 1));
+    loan.manifests[number] = state->manifest;
+    for (const Uuid& lender : state->borrowed.topics) {
+      if (!std::ranges::contains(loan.lenders, lender)) loan.lenders.push_back(lender);
+    }
+  });
+  meta::PointRecord newest;
+  image.points().for_each([&](int64_t number, const meta::RestorePoint& point) { newest = {number, point}; });
+  if (std::ranges::contains(newest.point->loans, loan)) return {};
+  if (newest.point->loans.size() >= kLoansMax)
+    return Error(ErrorCode::policy_violation,
+                 "Too many topics were restored since the last restore point. Run `millrace backup now`");
+  newest.point->loans.push_back(std::move(loan));
+  draft.add(std::move(newest));
   return {};
 }
 
@@ -80,25 +142,25 @@ void add_cluster_state(const meta::Image& old, const meta::Image& own, Draft& dr
   });
 }
 
-constexpr int64_t kFirstSequenceMax = int64_t{1} << 47;  // the name of an object has 48 bits for it
-
 // `wanted` has a cut. The result refers to the same objects, but to none of its own.
 Result<meta::TierState> first_state(const meta::Image& image, const RestoreTopics& request,
-                                    PartitionId partition, meta::TierState wanted, Now now) {
+                                    PartitionId partition, meta::TierState wanted) {
   const meta::Cut cut = *wanted.cut;
   if (!request.source.is_zero() && request.point == 0 && wanted.start < cut.end) {
     const meta::TierRef current = image.tier(request.source, partition);
     if (!current || !current->reaches(cut))
       return changed_meanwhile("the source has changed in the object store");
-    const Offset start = wanted.start;
+    // DeleteRecords may have moved the source's start since the cut. The broker has read that its manifest still has those records.
+    const bool has_start = current->start <= wanted.start || current->manifest == wanted.manifest;
+    if (!has_start && !wanted.manifest.key.empty())
+      return changed_meanwhile("records of the source were deleted");
+    const Offset start = has_start ? wanted.start : std::min(current->start, cut.end);
     wanted = current->cut_at(cut);
-    wanted.start = std::max(wanted.start, start);
+    wanted.start = start;
   }
   wanted.sequence = wanted.spared_after = wanted.spared_to = 0;
   meta::Borrowed& borrowed = wanted.borrowed;
   if (request.source.is_zero()) {
-    // The topic keeps its id. The objects of an earlier restore into a cluster with this id must not pass for newer ones.
-    wanted.sequence = std::clamp<int64_t>(now.wall_ms, 0, kFirstSequenceMax);
     borrowed = {cut.stable, std::min(wanted.start, cut.stable)};
     return wanted;
   }
@@ -120,7 +182,7 @@ void add_settings(const meta::Image& wanted, const meta::Topic& topic, Draft& dr
   }
 }
 
-Status add_partitions(const RestoreTopics& request, const meta::Topic& topic, size_t min_insync, Now now,
+Status add_partitions(const RestoreTopics& request, const meta::Topic& topic, size_t min_insync,
                       Draft& draft) {
   const meta::Partition& first = topic.partitions[0];
   size_t brokers = 0;
@@ -143,7 +205,7 @@ Status add_partitions(const RestoreTopics& request, const meta::Topic& topic, si
     state.leader_epoch = LeaderEpoch(epoch.v + meta::Cut::kEpochGap);
     draft.add(meta::PartitionRecord{topic.id, number, std::move(state)});
     if (!has_records) continue;
-    TRY_ASSIGN(meta::TierState tier, first_state(draft.image(), request, number, *wanted, now));
+    TRY_ASSIGN(meta::TierState tier, first_state(draft.image(), request, number, *wanted));
     draft.add(meta::TierRecord{topic.id, number, std::move(tier)});
   }
   return {};
@@ -166,6 +228,7 @@ Decision<CommitPointsReply> Controller::handle(const CommitPoints& request, Now)
   draft.image().points().for_each([&](int64_t number, const auto&) {
     if (status && number <= must_go) status = changed_meanwhile("a topic was restored from an expired point");
   });
+  if (request.timeline != meta::kRootTimeline) begin_timeline(request, draft);
   decision.reply.outcome = Outcome::of(status);
   if (!status) return decision;
   decision.reply.index = image_.applied_index() + 1;
@@ -173,7 +236,7 @@ Decision<CommitPointsReply> Controller::handle(const CommitPoints& request, Now)
   return decision;
 }
 
-Decision<RestoreTopicsReply> Controller::handle(const RestoreTopics& request, Now now) {
+Decision<RestoreTopicsReply> Controller::handle(const RestoreTopics& request, Now) {
   Draft draft(image_);
   const auto add_topic = [&](const meta::Topic& topic) -> Status {
     TRY(check_new_topic_name(draft.image(), topic.name));
@@ -186,7 +249,7 @@ Decision<RestoreTopicsReply> Controller::handle(const RestoreTopics& request, No
     draft.add(meta::TopicRecord{topic.name, topic.id});
     add_settings(request.wanted, topic, draft);
     const size_t min_insync = TopicRules(view(draft.image())).of(*draft.image().topic(topic.id)).min_insync;
-    return add_partitions(request, topic, min_insync, now, draft);
+    return add_partitions(request, topic, min_insync, draft);
   };
   const auto decide = [&]() -> Status {
     if (image_.partition_count() + request.wanted.partition_count() > limits_.partitions_total)
@@ -200,9 +263,7 @@ Decision<RestoreTopicsReply> Controller::handle(const RestoreTopics& request, No
       return changed_meanwhile(request.point == 0 ? "the source was deleted"
                                                   : "the restore point has expired");
     } else if (request.point != 0) {
-      meta::RestorePoint point = *image_.points().find(request.point);
-      point.expires_with = image_.last_point_number();
-      draft.add(meta::PointRecord{request.point, std::move(point)});
+      TRY(lend_objects(request, draft));
     }
     Status status;
     request.wanted.topics().for_each([&](const std::string&, const meta::TopicRef& topic) {

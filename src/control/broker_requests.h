@@ -202,10 +202,13 @@ struct CommitTierReply {
   Outcome outcome;
 };
 
-/// Begins, finishes or removes restore points. Beginning one removes an unfinished one, which then cannot be finished.
+/// Begins a timeline, or begins, finishes or removes restore points. Beginning a point removes an unfinished one, which then cannot be finished.
 /// Without records, the request only writes an entry, to which the broker's metadata can be compared.
 struct CommitPoints {
   std::vector<meta::PointRecord> records{};
+  /// Unless it is kRootTimeline: begins this timeline, if `parent` is still the current one.
+  meta::TimelineId timeline = meta::kRootTimeline;
+  meta::TimelineId parent = meta::kRootTimeline;
 };
 
 struct CommitPointsReply {

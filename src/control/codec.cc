@@ -430,10 +430,12 @@ Result<BrokerReply> take(const pb::CommitTierAnswer& in) {
 void put(const CommitPoints& m, pb::BrokerRequest& request) {
   const std::vector<meta::Record> records(m.records.begin(), m.records.end());
   request.mutable_commit_points()->set_records(std::string(as_text(meta::encode_entry(records))));
+  request.mutable_commit_points()->set_timeline(m.timeline.v);
+  request.mutable_commit_points()->set_parent(m.parent.v);
 }
 
 Result<BrokerRequest> take(const pb::CommitPointsRequest& in) {
-  CommitPoints m;
+  CommitPoints m{{}, meta::TimelineId(in.timeline()), meta::TimelineId(in.parent())};
   TRY_ASSIGN(const std::vector<meta::Record> records, meta::decode_entry(as_bytes(in.records())));
   for (const meta::Record& record : records) {
     if (!std::holds_alternative<meta::PointRecord>(record)) return not_asked("not a restore point");

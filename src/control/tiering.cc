@@ -66,7 +66,7 @@ Result<meta::TierRecord> decide_tier(const meta::Image& image, const CommitTier&
       return outdated();  // the replicas no longer wait for uploads before they delete
   }
   if (is_tiered) record.state->start = start;
-  record.state->spare_as(current);  // also if a backup is replaced or dropped
+  record.state->spare_as(current);
   return record;
 }
 

@@ -18,7 +18,7 @@ constexpr size_t kRecoveryRecordsPerEntry = 1'000;
 // A term or epoch above all that were used in the history which is lost. A fixed step would give the same number
 // again if one backup is restored twice, so the result is at least the number of seconds since 2020.
 int32_t skip_ahead(int64_t stored, const io::Clock& clock) {
-  constexpr int64_t kStep = meta::kRecoveryEpochStep;
+  constexpr int64_t kStep = 10'000;
   constexpr int64_t kYear2020 = 1'577'836'800;
   constexpr int64_t kSecondsMax = 2'000'000'000;  // leaves room below 2^31, whatever the clock says
   const int64_t seconds = std::clamp<int64_t>(clock.now().wall_ms / 1'000 - kYear2020, 0, kSecondsMax);

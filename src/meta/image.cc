@@ -174,6 +174,11 @@ struct Image::Applier {
     return {};
   }
 
+  Status operator()(const TimelinesRecord& r) const {
+    image.timelines_ = std::make_shared<const Timelines>(r.timelines);
+    return {};
+  }
+
   Status operator()(const MirrorRecord& r) const {
     if (r.state) {
       image.mirrors_.insert_or_assign(r.name, std::make_shared<const Mirror>(*r.state));
@@ -327,6 +332,11 @@ const MirroredTopic* Image::mirrored(const std::string& name) const {
 TierRef Image::tier(const Uuid& topic_id, PartitionId partition) const {
   const TierRef* state = tiers_.find(TierKey{topic_id, partition});
   return state == nullptr ? nullptr : *state;
+}
+
+const Timelines& Image::timelines() const {
+  static const Timelines kNone;
+  return timelines_ ? *timelines_ : kNone;
 }
 
 const Broker* Image::broker(BrokerId id) const {

@@ -87,6 +87,7 @@ class Image {
   const PersistentMap<int64_t, RestorePoint>& points() const { return points_; }
   /// The greatest number that a point has ever had; 0 if none was begun.
   int64_t last_point_number() const { return last_point_number_; }
+  const Timelines& timelines() const;
 
   const PersistentMap<std::string, MirrorRef>& mirrors() const { return mirrors_; }
   /// By the name of the topic. Includes those that were promoted or deleted.
@@ -156,6 +157,7 @@ class Image {
   PersistentMap<TierKey, TierRef, HashTierKey> tiers_;
   PersistentMap<int64_t, RestorePoint> points_;
   int64_t last_point_number_ = 0;
+  std::shared_ptr<const Timelines> timelines_;  // null if there are none
   PersistentMap<std::string, MirrorRef> mirrors_;
   PersistentMap<std::string, MirroredTopicRef> mirrored_topics_;
   PersistentMap<BrokerId, BrokerRef> brokers_;

@@ -454,6 +454,8 @@ void put_record(const TierRecord& in, pb::Record& out) {
   m.set_history_crc(in.state->history.crc);
   m.set_history_begin(in.state->history.begin.v);
   m.set_history_last_crc(in.state->history.last_crc);
+  m.set_begun_ms(in.state->begun_ms);
+  m.set_begun_cleaned_end(in.state->begun_cleaned_end.v);
   if (!in.state->cut) return;
   pb::Tier::Cut& cut = *m.mutable_cut();
   cut.set_stable(in.state->cut->stable.v);
@@ -496,6 +498,8 @@ Result<Record> get_record(const pb::Tier& in) {
   for (const int64_t producer : cut.aborted_producers()) r.state->cut->aborted.emplace_back(producer);
   r.state->history = {Offset(m.history_begin()), Offset(m.history_end()), m.history_crc(),
                       m.history_last_crc()};
+  r.state->begun_ms = m.begun_ms();
+  r.state->begun_cleaned_end = Offset(m.begun_cleaned_end());
   for (const pb::Tier::Epoch& e : m.epochs())
     r.state->epochs.push_back({LeaderEpoch(e.epoch()), Offset(e.start())});
   return Record(std::move(r));
@@ -511,11 +515,46 @@ void put_record(const PointRecord& in, pb::Record& out) {
   m.set_size(in.point->object.size);
   m.set_crc(in.point->object.crc);
   m.set_expires_with(in.point->expires_with);
+  for (const Loan& loan : in.point->loans) {
+    pb::Point::Loan& entry = *m.add_loans();
+    for (const Uuid& lender : loan.lenders) entry.add_lenders(protobuf_uuid(lender));
+    for (const ObjectRange& range : loan.manifests) {
+      pb::Point::Loan::Manifest& manifest = *entry.add_manifests();
+      manifest.set_key(range.key);
+      manifest.set_size(range.size);
+      manifest.set_crc(range.crc);
+    }
+  }
 }
 
 Result<Record> get_record(const pb::Point& in) {
   PointRecord r{in.number()};
-  if (!in.removed()) r.point = {in.time_ms(), {in.key(), 0, in.size(), in.crc()}, in.expires_with()};
+  if (in.removed()) return Record(std::move(r));
+  r.point = {in.time_ms(), {in.key(), 0, in.size(), in.crc()}, in.expires_with()};
+  for (const pb::Point::Loan& entry : in.loans()) {
+    Loan& loan = r.point->loans.emplace_back();
+    TRY(uuids_from_pb(entry.lenders(), loan.lenders));
+    for (const auto& manifest : entry.manifests())
+      loan.manifests.push_back({manifest.key(), 0, manifest.size(), manifest.crc()});
+  }
+  return Record(std::move(r));
+}
+
+void put_record(const TimelinesRecord& in, pb::Record& out) {
+  pb::Timelines& m = *out.mutable_timelines();
+  m.set_term(in.timelines.term.v);
+  for (const Timeline& timeline : in.timelines.ancestry) {
+    m.add_ids(timeline.id.v);
+    m.add_last_point_numbers(timeline.last_point_number);
+  }
+}
+
+Result<Record> get_record(const pb::Timelines& in) {
+  if (in.ids_size() != in.last_point_numbers_size() || std::cmp_greater(in.ids_size(), Timelines::kMax))
+    return corrupt_record("the timelines are out of range");
+  TimelinesRecord r{{.term = Term(in.term())}};
+  for (int i = 0; i < in.ids_size(); ++i)
+    r.timelines.ancestry.push_back({TimelineId(in.ids(i)), in.last_point_numbers(i)});
   return Record(std::move(r));
 }
 
@@ -657,6 +696,8 @@ Result<Record> from_message(const pb::Record& in) {
       return get_record(in.mirror());
     case pb::Record::kMirroredTopic:
       return get_record(in.mirrored_topic());
+    case pb::Record::kTimelines:
+      return get_record(in.timelines());
     case pb::Record::KIND_NOT_SET:
       break;
   }

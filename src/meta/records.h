@@ -16,15 +16,13 @@
 #include "meta/format_level.h"
 #include "meta/mirror_state.h"
 #include "meta/tier_state.h"
+#include "meta/timelines.h"
 #include "security/acls/acl.h"
 #include "security/quotas/quota.h"
 #include "security/sasl/delegation_token.h"
 #include "security/sasl/scram.h"
 
 namespace millrace::meta {
-
-/// A forced recovery skips at least so many leader epochs.
-inline constexpr int64_t kRecoveryEpochStep = 10'000;
 
 /// The replicated state of one partition.
 struct Partition {
@@ -285,11 +283,18 @@ struct MirroredTopicRecord {
   bool operator==(const MirroredTopicRecord&) const = default;
 };
 
+/// Replaces the timelines.
+struct TimelinesRecord {
+  static constexpr int16_t kLevel = kFormatTimelines;
+  Timelines timelines;
+  bool operator==(const TimelinesRecord&) const = default;
+};
+
 using Record = std::variant<NoOpRecord, ClusterRecord, FeatureLevelRecord, TopicRecord, PartitionRecord,
                             PartitionChangeRecord, RemoveTopicRecord, ConfigRecord, RegisterBrokerRecord,
                             BrokerChangeRecord, UnregisterBrokerRecord, ProducerIdsRecord, AclRecord,
                             ScramCredentialRecord, TokenRecord, RemoveTokenRecord, QuotaRecord, TierRecord,
-                            PointRecord, MirrorRecord, MirroredTopicRecord>;
+                            PointRecord, MirrorRecord, MirroredTopicRecord, TimelinesRecord>;
 
 /// Error: unsupported_version, with advice for the operator, if the format level `in_force` is below `needed`.
 Status check_format_level(int16_t in_force, int16_t needed);

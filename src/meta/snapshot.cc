@@ -97,6 +97,7 @@ void for_each_record(const Image& image, const std::function<void(Record)>& out)
   if (image.last_point_number() > 0) out(PointRecord{image.last_point_number()});
   image.points().for_each(
       [&](int64_t number, const RestorePoint& point) { out(PointRecord{number, point}); });
+  if (!image.timelines().ancestry.empty()) out(TimelinesRecord{image.timelines()});
   image.mirrors().for_each(
       [&](const std::string& name, const MirrorRef& state) { out(MirrorRecord{name, *state}); });
   image.mirrored_topics().for_each([&](const std::string& name, const MirroredTopicRef& state) {

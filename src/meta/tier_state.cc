@@ -14,12 +14,6 @@ bool TierState::reaches(const Cut& at) const {
   return end >= at.end && compacted_end <= at.stable && epoch_of(at.end - 1) == at.last_epoch;
 }
 
-void TierState::spare(int64_t after, int64_t to) {
-  if (to == 0) return;
-  spared_after = spared_to > 0 ? std::min(spared_after, after) : after;
-  spared_to = std::max(spared_to, to);
-}
-
 TierState TierState::cut_at(const Cut& at) const {
   TierState copy = *this;
   copy.cut = at;

@@ -85,8 +85,8 @@ struct TierState {
   uint64_t bytes = 0;
   int64_t max_timestamp = -1;
   std::vector<Epoch> epochs{};  ///< the latest leader epochs of the records, ascending
-  /// Objects whose sequence is in (spared_after, spared_to] have records that the brokers lost when they were restored
-  /// from a copy of their disks. They are kept until the topic is deleted or its tiering is switched off.
+  /// Set only below kFormatTimelines, after a restore of older disks. The objects whose sequence is in (spared_after, spared_to]
+  /// are kept until the topic is deleted or its tiering is switched off.
   int64_t spared_after = 0;
   int64_t spared_to = 0;
   /// Compaction had removed records because of later ones below this offset, so a copy must not end before it.
@@ -96,6 +96,10 @@ struct TierState {
   /// has not uploaded anything yet. In both cases `end` is the cut's `stable`, and the manifest has the rest.
   std::optional<Cut> cut{};
   TierHistory history{};
+  /// Of a backup: when its first records were read from the log, and how far compaction had cleaned that log. The backup still
+  /// has what later compactions have removed.
+  int64_t begun_ms = 0;
+  Offset begun_cleaned_end{0};
 
   /// False before the first upload, and from a truncation until the next one.
   bool knows_history() const { return history.end > Offset(0) && history.end <= end; }
@@ -106,9 +110,10 @@ struct TierState {
   LeaderEpoch epoch_of(Offset offset) const;
   /// Whether the manifest has all records below the cut that are not deleted, and of the same history.
   bool reaches(const Cut& at) const;
-  /// Widens the range of spared objects so that it includes (after, to]. Does nothing if `to` is 0.
-  void spare(int64_t after, int64_t to);
-  void spare_as(const TierState& other) { spare(other.spared_after, other.spared_to); }
+  void spare_as(const TierState& other) {
+    spared_after = other.spared_after;
+    spared_to = other.spared_to;
+  }
   /// The state of a copy that ends at the cut.
   TierState cut_at(const Cut& at) const;
   bool operator==(const TierState&) const = default;
@@ -116,13 +121,23 @@ struct TierState {
 
 using TierRef = std::shared_ptr<const TierState>;
 
+/// The objects with which a restored topic began. The restore points from before the restore do not know that topic.
+struct Loan {
+  std::vector<Uuid> lenders{};           ///< the topics whose folders have the objects
+  std::vector<ObjectRange> manifests{};  ///< by partition
+
+  bool operator==(const Loan&) const = default;
+};
+
 /// The object of a restore point is a snapshot of the metadata, in which each partition that was backed up has a cut.
 struct RestorePoint {
   int64_t time_ms = 0;
   ObjectRange object{};  ///< without a key while the point is being written
-  /// A topic was restored from this point when that one was the newest. The points in between know neither the restored topic nor,
-  /// perhaps, its objects. So none of them may become the oldest, and they all expire together.
+  /// Below kFormatTimelines, in place of a loan: a topic was restored from this point when that one was the newest, so they
+  /// expire together.
   int64_t expires_with = 0;
+  /// Of the topics that were restored while this point was the newest. When it expires, all others know these topics.
+  std::vector<Loan> loans{};
 
   bool is_finished() const { return !object.key.empty(); }
   bool operator==(const RestorePoint&) const = default;

@@ -336,6 +336,7 @@ Offset Partition::keep_house(Now now, bool urgent, log::RetentionScope scope, Of
   {
     const std::lock_guard lock(local_.mutex());
     if (local_.hosting_locked() != ErrorCode::none || log_.offline()) return kNoOffset;
+    if (urgent) log_.set_hold(std::nullopt);
     if (!log_ && !retention().due_locked(now)) return kNoOffset;
   }
   if (!open().ok()) return kNoOffset;  // open() has logged the reason
@@ -350,7 +351,8 @@ Offset Partition::keep_house(Now now, bool urgent, log::RetentionScope scope, Of
       if (log_ && log_->failed()) local_.fail_locked(retained.error(), notices);
     }
     if (log_ && !log_->closed() && !log_.offline()) removals = log_->files().take_removals(now, urgent);
-    idle = confirmed_end == kNoOffset && log_ && !log_.take_used() && local_.stopped() == ErrorCode::none;
+    idle = confirmed_end == kNoOffset && log_ && !log_.take_used() && local_.stopped() == ErrorCode::none &&
+           log_.hold(now) == nullptr;
     if (local_.follower() && log_) local_.on_follower_log_locked(notices);
   }
   local_.notify(std::move(notices));

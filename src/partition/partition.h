@@ -17,6 +17,7 @@
 #include <string>
 
 #include "base/monitoring/metrics.h"
+#include "partition/held_log.h"
 #include "partition/local_replica.h"
 #include "partition/log_exchange.h"
 #include "partition/log_lookup.h"
@@ -87,6 +88,7 @@ class Partition final : public std::enable_shared_from_this<Partition> {
   PartitionScrub scrub() { return {local_, log_, rest_}; }
   LogLookup lookup() { return {local_, log_, rest_}; }
   LogTruncation truncation() { return {local_, log_}; }
+  HeldLog held() { return {local_, log_}; }
   LogRestore restore() { return {local_, log_}; }
   MirrorAppender mirror() { return {local_, log_, commit_}; }
   LogExchange log_exchange() { return {local_, log_, commit_, rest_, compaction_}; }
@@ -185,7 +187,7 @@ class Partition final : public std::enable_shared_from_this<Partition> {
   /// Applies retention, expires producers, and closes a log that was not used since the last call (it is then
   /// at rest). Blocks. Called by the broker's housekeeping, on the disk's pool. `urgent`: disk space is
   /// needed now, so files are deleted without waiting for file.delete.delay.ms (a reader that has one open
-  /// can still use it).
+  /// can still use it), and a hold (held_log.h) ends.
   /// Expired records that are also in the object store stay, and the result is their end; kNoOffset if there are none. Call it
   /// again with that `confirmed_end` when the store is known to have them. Such a call leaves the log open.
   Offset keep_house(Now now, bool urgent = false, log::RetentionScope scope = log::RetentionScope::all,

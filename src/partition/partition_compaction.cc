@@ -22,7 +22,7 @@ Result<log::CompactionNeed> PartitionCompaction::need(Now now) {
       local_.notify(std::move(notices));
       return rolled.error();
     }
-    stable = log_->last_stable_offset(local_.offsets_locked().high_watermark);
+    stable = compactable_end_locked(now);
     copy = log_->copy();
   }
   Result<log::CompactionNeed> found = copy->compactor().compaction_need(now, stable);
@@ -40,7 +40,7 @@ Result<std::unique_ptr<log::Compaction>> PartitionCompaction::begin(const log::C
     if (const ErrorCode why = local_.hosting_locked(); why != ErrorCode::none) return why;
     if (!log_ || paused_) return std::unique_ptr<log::Compaction>();
     if (log_->failed()) return Error(ErrorCode::kafka_storage_error, log_.name().text());
-    stable = log_->last_stable_offset(local_.offsets_locked().high_watermark);
+    stable = compactable_end_locked(now);
     copy = log_->copy();
   }
   TRY_ASSIGN(log::CompactionPlan plan, copy->compactor().plan_compaction(now, stable));
@@ -107,6 +107,14 @@ Result<log::Compaction::State> PartitionCompaction::compact_step(log::Compaction
 
 bool PartitionCompaction::is_current_locked(const log::Compaction& run) const {
   return log_ && !log_->closed() && log_->segment_list().generation() == run.plan().generation;
+}
+
+Offset PartitionCompaction::compactable_end_locked(Now now) const {
+  const Offset stable = log_->last_stable_offset(local_.offsets_locked().high_watermark);
+  const LogHold* hold = log_.hold(now);
+  if (hold == nullptr) return stable;
+  // A run also drops the records below the log start.
+  return hold->keep_from < log_.start() ? Offset(0) : std::min(stable, hold->compactable_end);
 }
 
 Offset PartitionCompaction::removable_end_locked() const {

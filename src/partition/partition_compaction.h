@@ -38,6 +38,7 @@ class PartitionCompaction {
   Result<log::Compaction::State> compact_step(log::Compaction& run, uint64_t bytes, Now now);
   /// Whether the log is open, and was neither truncated nor moved since the run was planned.
   bool is_current_locked(const log::Compaction& run) const;
+  Offset compactable_end_locked(Now now) const;
   Offset removable_end_locked() const;
   /// The caller holds LocalReplica::files_mutex().
   Status raise_horizon(const log::Compaction& run, const log::CompactionHorizon& to);

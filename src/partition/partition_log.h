@@ -21,6 +21,7 @@
 
 #include <atomic>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -40,6 +41,14 @@ struct PartitionName {
   PartitionId partition;
   std::string text() const { return topic + "-" + std::to_string(partition.v); }
   bool operator==(const PartitionName&) const = default;
+};
+
+/// What a cut needs of a leader's log (held_log.h).
+struct LogHold {
+  Offset local_start{0};      ///< when the hold began
+  Offset keep_from{0};        ///< the records from here on are not uploaded yet, so their files stay
+  Offset compactable_end{0};  ///< compaction must not use later records
+  int64_t until_ms = 0;       ///< monotonic
 };
 
 class PartitionLog {
@@ -117,6 +126,14 @@ class PartitionLog {
 
   VerifiedAborts& aborts() { return aborts_; }
 
+  /// Null if there is none, or its time is over.
+  const LogHold* hold(Now now) const {
+    return hold_ && now.mono_ms < hold_->until_ms ? hold_.get() : nullptr;
+  }
+  void set_hold(const std::optional<LogHold>& hold) {
+    hold_ = hold ? std::make_unique<LogHold>(*hold) : nullptr;
+  }
+
   // --- the page cache ---
   VerifiedRanges& verified() { return verified_; }
   /// Forgets which records had their checksums verified. To be called after any read from the disk that does
@@ -147,6 +164,7 @@ class PartitionLog {
   std::shared_ptr<const PartitionConfig> config_;
   std::unique_ptr<log::Log> log_;          // null while at rest (resting_) or taken out
   std::unique_ptr<log::RestingLog> rest_;  // the outline, while log_ is null
+  std::unique_ptr<const LogHold> hold_;
   VerifiedRanges verified_;
   VerifiedAborts aborts_;
   uint64_t cuts_ = 0;

@@ -50,9 +50,11 @@ Result<Offset> PartitionRetention::delete_records(Offset before) {
   return visible_start;
 }
 
-Offset PartitionRetention::deletable_end_locked() const {
+Offset PartitionRetention::deletable_end_locked(Now now) const {
   const Offsets offsets = local_.offsets_locked();
-  return std::clamp(log_.config()->deletable_end(), offsets.local_start, offsets.high_watermark);
+  const Offset end = std::clamp(log_.config()->deletable_end(), offsets.local_start, offsets.high_watermark);
+  const LogHold* hold = log_.hold(now);
+  return hold != nullptr ? std::min(end, hold->keep_from) : end;
 }
 
 // Finds the expired segments in a copy of the log.
@@ -68,7 +70,7 @@ Result<Offset> PartitionRetention::retain(Now now, log::RetentionScope scope, Of
     (void)log_->producer_history().expire_producers(now);
     // A higher log start would spread to all replicas when this one becomes the leader.
     if (local_.follower() || local_.in_doubt_locked(now.mono_ms)) scope = log::RetentionScope::log_start;
-    safe_end = deletable_end = deletable_end_locked();
+    safe_end = deletable_end = deletable_end_locked(now);
     if (const PartitionConfig& config = *log_.config();
         config.tiering && config.tier && !config.tier->empty())
       safe_end = std::max({config.tier->start, log_->log_start_offset(), confirmed_end});
@@ -104,8 +106,8 @@ Status PartitionRetention::remove_expired(log::Log& copy, log::ExpiredSegments e
     if (local_.hosting_locked() != ErrorCode::none || log_.offline() || !log_ || log_.exchanging()) return {};
     version = log_->version();
     if (version != copy.version()) return {};
-    if (log_.config()->tiering && deletable_end_locked() < deletable_end)
-      return {};  // it was just switched on
+    if (deletable_end_locked(now) < std::min(expired.end, deletable_end))
+      return {};  // tiering was just switched on, or a hold has begun
     TRY_ASSIGN(retention, log_->retention().plan_retention(expired, now));
     if (retention.empty()) return {};
   }

@@ -33,7 +33,7 @@ class PartitionRetention {
   bool due_locked(Now now) const;
 
  private:
-  Offset deletable_end_locked() const;
+  Offset deletable_end_locked(Now now) const;
   Status remove_expired(log::Log& copy, log::ExpiredSegments expired, Offset deletable_end, Now now,
                         Notices& notices);
 

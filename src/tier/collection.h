@@ -1,17 +1,32 @@
 // Deletes the garbage of one partition: objects that its state does not reach, and whose sequence can no longer be
-// committed. Garbage stays garbage, so an old state, a second collector or a wrong clock does no harm.
+// committed. Garbage stays garbage, so an old state, a second collector or a wrong clock does no harm. The caller makes sure that no
+// other copy of the cluster needs these objects (claims.h).
 #pragma once
 
+#include <set>
+
+#include "tier/object_names.h"
 #include "tier/remote_log.h"
+#include "tier/store.h"
 
 namespace millrace::tier {
 
-/// `state` is a committed state of the partition that no restore point precedes, or nullopt if its topic was deleted by then.
-/// `borrowers` are the manifests that its branches had at the same moment. `done` gets the number of deleted objects. Nothing is
-/// deleted if a manifest or a page cannot be read. `epoch` is the partition's latest leader epoch. If an object shows a forced recovery after
-/// that, no piece or page is deleted, and the error is fenced_leader_epoch. Call it on `loop`.
-void collect(io::Loop& loop, const RemoteStorage& storage, std::string folder, LeaderEpoch epoch,
-             std::optional<meta::TierState> state, std::vector<meta::ObjectRange> borrowers,
-             std::function<void(Result<size_t>)> done);
+using ObjectKeys = std::set<std::string>;
+
+/// The keys of the manifests, and of their pages and pieces. A range without a key is ignored.
+Task<ObjectKeys> reached_from(Store store, const RemoteStorage& storage,
+                              std::vector<meta::ObjectRange> manifests);
+
+/// Whether an object that `state` does not reach can never become a part of a later state.
+bool is_superseded(const ObjectName& name, const meta::TierState& state);
+
+struct Collection {
+  std::string folder;
+  /// A committed state that no restore point precedes, or nullopt if the topic was deleted by then.
+  std::optional<meta::TierState> state{};
+  std::vector<meta::ObjectRange> borrowers{};  ///< the manifests of its copies at the same moment
+};
+/// Returns the number of deleted objects. Nothing is deleted if a manifest or a page cannot be read.
+Task<size_t> collect(Store store, const RemoteStorage& storage, Collection collection);
 
 }  // namespace millrace::tier

@@ -22,6 +22,7 @@ Bytes CutMessage::encode() const {
     out.set_end(position.cut.end.v);
     out.set_last_epoch(position.cut.last_epoch.v);
     out.set_leader_epoch(position.cut.leader_epoch.v);
+    out.set_is_restoring(position.is_restoring);
   }
   return protobuf_bytes(message);
 }
@@ -42,9 +43,10 @@ Result<CutMessage> CutMessage::decode(ByteView bytes) {
     meta::TierKey where{{}, PartitionId(in.partition())};
     const bool ascends = in.start() >= 0 && in.start() <= in.stable() && in.stable() <= in.end();
     if (!parse_protobuf_uuid(in.topic_id(), where.topic_id) || !ascends) return damaged();
-    out.positions[where] = {Offset(in.start()),
-                            {Offset(in.stable()), Offset(in.end()), LeaderEpoch(in.last_epoch()),
-                             LeaderEpoch(in.leader_epoch())}};
+    out.positions[where] = {
+        Offset(in.start()),
+        {Offset(in.stable()), Offset(in.end()), LeaderEpoch(in.last_epoch()), LeaderEpoch(in.leader_epoch())},
+        in.is_restoring()};
   }
   return out;
 }

@@ -10,9 +10,11 @@ struct RetentionLimits {
   int64_t timestamp_min = INT64_MIN;  ///< by retention.ms
   uint64_t bytes_min = UINT64_MAX;    ///< retention.bytes, less the bytes that are only on the brokers
   Offset start{0};                    ///< the log start, if the topic is only backed up
+  Offset keep_from{INT64_MAX};        ///< a cut needs the records from here on, whatever the others say
 
   /// Whether `oldest`, the first extent of `state`, is no longer needed.
   bool expires(const Extent& oldest, const meta::TierState& state) const {
+    if (oldest.end > keep_from) return false;
     return oldest.end <= std::max(start, state.start) || oldest.retention_timestamp < timestamp_min ||
            state.bytes - std::min(state.bytes, oldest.bytes) >= bytes_min;
   }

@@ -7,6 +7,14 @@
 #include "base/strings/text.h"
 
 namespace millrace::tier {
+namespace {
+
+std::optional<meta::TimelineId> parse_timeline(std::string_view digits) {
+  uint8_t id[8];
+  return decode_hex(digits, id) ? std::optional(meta::TimelineId(big_endian(id))) : std::nullopt;
+}
+
+}  // namespace
 
 std::string cluster_folder(const Uuid& cluster) {
   return hex_of(cluster.bytes) + "/";
@@ -37,18 +45,19 @@ std::string sequence_prefix(std::string_view folder, int64_t sequence) {
   return fmt::format("{}{:012x}-", folder, sequence);
 }
 
-std::string object_key(std::string_view folder, int64_t sequence, LeaderEpoch epoch, uint64_t random,
+std::string object_key(std::string_view folder, int64_t sequence, meta::TimelineId timeline, uint64_t random,
                        std::string_view suffix) {
-  return fmt::format("{}{:08x}-{:016x}{}", sequence_prefix(folder, sequence), epoch.v, random, suffix);
+  return fmt::format("{}{}-{:016x}{}", sequence_prefix(folder, sequence),
+                     timeline == meta::kRootTimeline ? "00000000" : timeline_text(timeline), random, suffix);
 }
 
 std::optional<ObjectName> object_name_of(std::string_view folder, std::string_view key) {
-  uint8_t sequence[6], epoch[4], random[8];
-  const bool fits = take_prefix(key, folder) && decode_hex(take_until(key, '-'), sequence) &&
-                    decode_hex(take_until(key, '-'), epoch) && decode_hex(take_until(key, '.'), random);
-  if (!fits) return std::nullopt;
-  return ObjectName{static_cast<int64_t>(big_endian(sequence)),
-                    LeaderEpoch(static_cast<int32_t>(big_endian(epoch)))};
+  uint8_t sequence[6], of_root[4], random[8];
+  if (!take_prefix(key, folder) || !decode_hex(take_until(key, '-'), sequence)) return std::nullopt;
+  const std::string_view digits = take_until(key, '-');
+  const auto timeline = decode_hex(digits, of_root) ? meta::kRootTimeline : parse_timeline(digits);
+  if (!timeline || !decode_hex(take_until(key, '.'), random)) return std::nullopt;
+  return ObjectName{static_cast<int64_t>(big_endian(sequence)), *timeline};
 }
 
 std::optional<ObjectOwner> owner_of(std::string_view key) {
@@ -66,15 +75,40 @@ std::string points_folder(const Uuid& cluster) {
 }
 
 std::string point_key(const Uuid& cluster, PointName name) {
-  return fmt::format("{}{:012x}-{:012x}.point", points_folder(cluster), name.number, name.time_ms);
+  return fmt::format("{}{:012x}-{:012x}{}.point", points_folder(cluster), name.number, name.time_ms,
+                     name.timeline == meta::kRootTimeline ? "" : "-" + timeline_text(name.timeline));
 }
 
 std::optional<PointName> point_name_of(const Uuid& cluster, std::string_view key) {
   uint8_t number[6], time[6];
-  const bool fits = take_prefix(key, points_folder(cluster)) && decode_hex(take_until(key, '-'), number) &&
-                    decode_hex(take_until(key, '.'), time) && key == "point";
-  if (!fits) return std::nullopt;
-  return PointName{static_cast<int64_t>(big_endian(number)), static_cast<int64_t>(big_endian(time))};
+  if (!take_prefix(key, points_folder(cluster))) return std::nullopt;
+  std::string_view name = take_until(key, '.');
+  if (key != "point" || !decode_hex(take_until(name, '-'), number) ||
+      !decode_hex(take_until(name, '-'), time))
+    return std::nullopt;
+  const auto timeline = name.empty() ? meta::kRootTimeline : parse_timeline(name);
+  if (!timeline) return std::nullopt;
+  return PointName{static_cast<int64_t>(big_endian(number)), static_cast<int64_t>(big_endian(time)),
+                   *timeline};
+}
+
+std::string timeline_text(meta::TimelineId id) {
+  return fmt::format("{:016x}", id.v);
+}
+
+std::string timelines_folder(const Uuid& cluster) {
+  return cluster_folder(cluster) + "timelines/";
+}
+
+std::string timeline_key(const Uuid& cluster, meta::TimelineId id, std::string_view suffix) {
+  return fmt::format("{}{}{}", timelines_folder(cluster), timeline_text(id), suffix);
+}
+
+std::optional<meta::TimelineId> timeline_of(const Uuid& cluster, std::string_view key,
+                                            std::string_view suffix) {
+  if (!take_prefix(key, timelines_folder(cluster)) || !key.ends_with(suffix)) return std::nullopt;
+  key.remove_suffix(suffix.size());
+  return parse_timeline(key);
 }
 
 }  // namespace millrace::tier

@@ -124,14 +124,18 @@ Result<std::optional<Extent>> RemoteLog::first_page_from(Offset offset) const {
   return std::optional<Extent>();
 }
 
-Result<Extent> RemoteLog::last_block_in_piece(Offset offset) const {
-  TRY_ASSIGN(Extent last, block_at(offset));
-  while (last.end < end_) {
-    TRY_ASSIGN(Extent following, block_at(last.end));
-    if (following.range.key != last.range.key) break;
-    last = std::move(following);
+Result<std::vector<Extent>> RemoteLog::adjacent_blocks(Offset offset, size_t bytes_max) const {
+  std::vector<Extent> blocks;
+  for (size_t bytes = 0; offset < end_; offset = blocks.back().end) {
+    TRY_ASSIGN(Extent block, block_at(offset));
+    const bool follows = blocks.empty() || (block.range.key == blocks[0].range.key &&
+                                            block.range.position == blocks[0].range.position + bytes &&
+                                            bytes + block.range.size <= bytes_max);
+    if (!follows) break;
+    bytes += block.range.size;
+    blocks.push_back(std::move(block));
   }
-  return last;
+  return blocks;
 }
 
 // Visits the batches of the blocks that `wanted` accepts. A page that it rejects is not read.

@@ -45,8 +45,8 @@ class RemoteLog {
   Result<std::vector<log::AbortedTxn>> split_aborts() const;
   /// The first page that lists some of these records from `offset` on, if there is one. Does not read it.
   Result<std::optional<Extent>> first_page_from(Offset offset) const;
-  /// The last block with some of these records in the piece that has `offset`. Reads no block.
-  Result<Extent> last_block_in_piece(Offset offset) const;
+  /// The block that has `offset`, and those of these records that follow it in its piece, up to `bytes_max`. Reads no block.
+  Result<std::vector<Extent>> adjacent_blocks(Offset offset, size_t bytes_max) const;
 
  private:
   using Filter = std::function<bool(const Extent&)>;

@@ -1,32 +1,6 @@
 #include "tier/restore_points.h"
 
-#include "tier/manifest.h"
-#include "tier/object_names.h"
-
 namespace millrace::tier {
-namespace {
-
-constexpr size_t kListedPointsMax = 1'000'000;
-
-void list_points_after(io::Loop& loop, io::ObjectStore& store, const Uuid& cluster, const std::string& after,
-                       const std::shared_ptr<RestorePoints>& found,
-                       const io::ObjectStore::Done<RestorePoints>& done) {
-  store.list(points_folder(cluster), after, loop,
-             [&loop, &store, cluster, found, done](const Result<io::ObjectListing>& listing) {
-               if (!listing) return done(listing.error());
-               for (const auto& [key, bytes] : listing->objects) {
-                 const std::optional<PointName> name = point_name_of(cluster, key);
-                 if (name && bytes <= kRangeBytesMax)
-                   (*found)[name->number] = {name->time_ms, {key, 0, static_cast<uint32_t>(bytes)}};
-               }
-               if (listing->next.empty()) return done(std::move(*found));
-               if (found->size() > kListedPointsMax)
-                 return done(Error(ErrorCode::limit_exceeded, "there are too many restore points"));
-               list_points_after(loop, store, cluster, listing->next, found, done);
-             });
-}
-
-}  // namespace
 
 RestorePoints finished_points(const meta::Image& image) {
   RestorePoints points;
@@ -57,32 +31,39 @@ std::vector<int64_t> expired_points(const meta::Image& image, const RestorePoint
   return expired;
 }
 
-bool is_held_by_restores(const RestorePoints& points, int64_t now_ms, int64_t retention_ms) {
-  if (points.empty()) return false;
-  const auto awaited = points.find(points.begin()->second.expires_with);
-  if (awaited == points.end() || std::next(awaited) == points.end()) return false;
-  return awaited != points.begin() && (now_ms - awaited->second.time_ms) / 2 > retention_ms;
+bool is_given_up(const meta::Image& image, int64_t number) {
+  if (number > image.last_point_number() || image.points().contains(number)) return false;
+  bool is_replaced = image.points().empty();
+  image.points().scan(number, [&](int64_t, const meta::RestorePoint& later) {
+    is_replaced = later.is_finished();
+    return !is_replaced;
+  });
+  return is_replaced;
 }
 
-void list_points(io::Loop& loop, io::ObjectStore& store, const Uuid& cluster,
-                 io::ObjectStore::Done<RestorePoints> done) {
-  list_points_after(loop, store, cluster, "", std::make_shared<RestorePoints>(), done);
+Task<StoredPoints> list_points(Store store, Uuid cluster) {
+  CO_TRY_ASSIGN(const Store::Objects objects, co_await store.list_all(points_folder(cluster)));
+  StoredPoints points;
+  for (const auto& [key, bytes] : objects) {
+    const std::optional<PointName> name = point_name_of(cluster, key);
+    if (name && bytes <= kRangeBytesMax) points.push_back({*name, {key, 0, static_cast<uint32_t>(bytes)}});
+  }
+  co_return points;
 }
 
 // A snapshot has checksums of its own.
-void load_point(io::Loop& loop, io::Disk& disk, io::ObjectStore& store, const meta::RestorePoint& point,
-                io::ObjectStore::Done<meta::Image> done) {
-  const auto fail = [done, key = point.object.key](const Error& error) {
-    done(Error(error.code, "the restore point " + key + " cannot be read: " + error.message));
-  };
-  store.get(point.object.key, 0, std::max<size_t>(point.object.size, 1), {}, loop,
-            [&loop, &disk, done, fail](const Result<Slice>& bytes) {
-              if (!bytes) return fail(bytes.error());
-              const auto image = std::make_shared<Result<meta::Image>>(ErrorCode::unknown_server_error);
-              disk.run(
-                  loop, [image, bytes = *bytes] { *image = meta::decode_snapshot(bytes.view()); },
-                  [image, done, fail] { *image ? done(std::move(*image)) : fail(image->error()); });
-            });
+Task<meta::Image> load_point(Store store, io::Disk& disk, meta::ObjectRange object) {
+  const Result<Slice> bytes = co_await store.get(object.key, 0, object.size);
+  Result<meta::Image> image = ErrorCode::unknown_server_error;
+  if (bytes) {
+    image = co_await run_on_disk<meta::Image>(disk, store.loop,
+                                              [read = *bytes] { return meta::decode_snapshot(read.view()); });
+  } else {
+    image = bytes.error();
+  }
+  if (image) co_return image;
+  co_return Error(image.code(),
+                  "the restore point " + object.key + " cannot be read: " + image.error().message);
 }
 
 }  // namespace millrace::tier

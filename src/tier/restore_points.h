@@ -1,12 +1,12 @@
-// Finds and reads the restore points of a cluster, and decides which have expired. Call the functions that take a `loop` on that
-// loop, where `done` runs later.
+// Finds and reads the restore points of a cluster, and decides which have expired.
 #pragma once
 
 #include <map>
 
 #include "io/disk.h"
-#include "io/object_store.h"
 #include "meta/image.h"
+#include "tier/object_names.h"
+#include "tier/store.h"
 
 namespace millrace::tier {
 
@@ -26,15 +26,20 @@ struct PointExpiry {
 std::vector<int64_t> expired_points(const meta::Image& image, const RestorePoints& finished,
                                     const PointExpiry& expiry);
 
-/// Whether a chain of restores keeps the oldest finished point: each took a point from before the restore that preceded it. A single
-/// restore keeps a point for one more retention at most, so this is true only when a second one has passed.
-bool is_held_by_restores(const RestorePoints& points, int64_t now_ms, int64_t retention_ms);
+struct StoredPoint {
+  PointName name;
+  meta::ObjectRange object{};  ///< without the checksum
+};
+/// In the order of their numbers.
+using StoredPoints = std::vector<StoredPoint>;
 
-/// The points in the store, which needs no metadata. Their ranges lack the checksum.
-void list_points(io::Loop& loop, io::ObjectStore& store, const Uuid& cluster,
-                 io::ObjectStore::Done<RestorePoints> done);
+/// Whether the object of a point that the cluster has begun can be deleted. An unfinished point may be in the store all the same, and
+/// a restore takes it if there is no later one.
+bool is_given_up(const meta::Image& image, int64_t number);
+
+/// The points of all timelines. Needs no metadata.
+Task<StoredPoints> list_points(Store store, Uuid cluster);
 /// Decodes the point on a thread of `disk`. Errors: corrupt, unsupported_version, and those of the store.
-void load_point(io::Loop& loop, io::Disk& disk, io::ObjectStore& store, const meta::RestorePoint& point,
-                io::ObjectStore::Done<meta::Image> done);
+Task<meta::Image> load_point(Store store, io::Disk& disk, meta::ObjectRange object);
 
 }  // namespace millrace::tier

@@ -53,8 +53,10 @@ void Coordinator::handle(Token token, const List& request, const RequestContext&
   out.needs_barrier = true;  // a transaction that is not listed counts as hanging
   Response response;
   for (const auto& [id, entry] : entries_) {
-    if (request.wanted(id, entry.transaction))
-      response.transactions.emplace_back(id, entry.transaction).second.partitions.clear();
+    if (!request.wanted(id, entry.transaction)) continue;
+    Partitions& partitions = response.transactions.emplace_back(id, entry.transaction).second.partitions;
+    if (!request.with_unmarked) partitions.clear();
+    if (request.with_unmarked && entry.unmarked) partitions = *entry.unmarked;
   }
   out.replies.push_back({token, std::move(response)});
 }

@@ -48,6 +48,7 @@ struct Request {
 /// ListTransactions. The response has the transactions that `wanted` accepts, without their partitions.
 struct List {
   std::function<bool(const std::string& id, const Transaction&)> wanted;
+  bool with_unmarked = false;  // they do have the partitions whose markers are not known to be written
 };
 
 struct Response {

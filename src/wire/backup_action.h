@@ -13,7 +13,10 @@ enum class BackupAction : int8_t {
   restore_topic,
   branch,
   list_clusters,
-  clear_cache
+  clear_cache,
+  list_deleted,
+  list_timelines,
+  take_over
 };
 
 }  // namespace millrace

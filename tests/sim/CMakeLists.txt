@@ -16,6 +16,12 @@ if(TARGET millrace_sim)
   target_link_libraries(millrace-mirror-sim PRIVATE millrace_sim millrace_warnings)
   millrace_cold(millrace-mirror-sim)
   add_dependencies(programs millrace-mirror-sim)
+
+  add_executable(millrace-backup-sim EXCLUDE_FROM_ALL backup/application.cc backup/main.cc backup/site.cc)
+  target_link_libraries(millrace-backup-sim PRIVATE millrace_sim millrace_warnings)
+  millrace_unoptimized(millrace-backup-sim)
+  set_target_properties(millrace-backup-sim PROPERTIES UNITY_BUILD ON)
+  add_dependencies(programs millrace-backup-sim)
 endif()
 
 # Not in the sanitizer build: AddressSanitizer does not follow its fibers.

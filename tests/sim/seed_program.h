@@ -4,15 +4,18 @@
 
 #include <unistd.h>
 
+#include <atomic>
 #include <csignal>
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
 #include <fstream>
 #include <sstream>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <thread>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -98,6 +101,45 @@ inline std::string value_after(int argc, char** argv, int& i) {
     std::exit(2);
   }
   return argv[++i];
+}
+
+/// The main() of a simulation whose `run(seed, verbose)` throws std::runtime_error at a violation.
+template <class Run>
+int run_scenarios(int argc, char** argv, std::string_view simulation, const Run& run) {
+  Seeds seeds;
+  unsigned jobs = std::thread::hardware_concurrency();
+  bool verbose = false, ends_at_first = false;
+  for (int i = 1; i < argc; ++i) {
+    const std::string_view option = argv[i];
+    if (option == "--seeds") {
+      std::tie(seeds.first, seeds.last) = to_seeds(value_after(argc, argv, i));
+    } else if (option == "--listed") {
+      seeds.listed = read_seed_list(value_after(argc, argv, i), simulation);
+    } else if (option == "--jobs") {
+      jobs = static_cast<unsigned>(to_number(value_after(argc, argv, i)));
+    } else if (option == "--verbose" || option == "--first") {
+      (option == "--first" ? ends_at_first : verbose) = true;
+    } else {
+      std::fprintf(stderr, "unknown option %s\n", argv[i]);
+      return 2;
+    }
+  }
+  std::setvbuf(stdout, nullptr, _IOLBF, 0);
+  name_seed_on_abort(std::string(argv[0]) + " --verbose --seeds");
+  std::atomic<uint64_t> next = 0, passed = 0, failed = 0;
+  on_threads(jobs, [&] {
+    for (uint64_t n = next++; seeds.holds(n) && !(ends_at_first && failed > 0); n = next++) {
+      try {
+        run(current_seed = seeds.at(n), verbose);
+        ++passed;
+      } catch (const std::runtime_error& violation) {
+        print_failure(current_seed, violation.what());
+        ++failed;
+      }
+    }
+  });
+  std::printf("%lu passed, %lu failed\n", passed.load(), failed.load());
+  return failed == 0 ? 0 : 1;
 }
 
 }  // namespace millrace::sim

@@ -9,7 +9,7 @@ from runner.groups import commit_number
 
 FAILED_BEFORE = ("--listed", "tests/sim/failed_seeds.txt")
 STORAGE, CLUSTER, STREAMS = "millrace-storage-sim", "millrace-sim", "millrace-streams-sim"
-SCALE, MIRROR = "millrace-scale-sim", "millrace-mirror-sim"
+SCALE, MIRROR, BACKUP = "millrace-scale-sim", "millrace-mirror-sim", "millrace-backup-sim"
 BLOCKS = 20  # a long run is cut into so many tests, so that CI can run some of them
 PLANTS = sorted(ROOT.glob("tests/sim/plants/*/*.patch"))
 SHORT_PLANTS = PLANTS[commit_number() % 8 :: 8]  # each commit tries another eighth
@@ -40,6 +40,11 @@ def test_streams_simulation(seed):
 @pytest.mark.builds(MIRROR)
 def test_mirror_simulation(seed):
     simulate(MIRROR, seed, 40, *FAILED_BEFORE)
+
+
+@pytest.mark.builds(BACKUP)
+def test_backup_simulation(seed):
+    simulate(BACKUP, seed, 100, *FAILED_BEFORE)
 
 
 def scale_figures(*options):

@@ -1,5 +1,7 @@
 #include "broker/backup/cut_participant.h"
 
+#include <fmt/format.h>
+
 #include "broker/request/view_publisher.h"
 #include "broker/transactions/txn_shards.h"
 
@@ -9,6 +11,22 @@ namespace {
 constexpr size_t kHoldsMax = 1'000;
 constexpr int64_t kMarkersStepMs = 2;
 
+/// Names a commit that has not reached a partition of `topics`, or of any topic if that is empty. A missing abort marker does no
+/// harm, because a copy aborts the transactions that are open at its cut.
+std::string missing_marker(const txn::Response& prepared, const meta::Image& image,
+                           const std::set<Uuid>& topics) {
+  for (const auto& [id, transaction] : prepared.transactions) {
+    if (!transaction.commits()) continue;
+    for (const txn::TopicPartition& partition : transaction.partitions) {
+      const meta::Topic* topic = image.topic(partition.topic);
+      if (topics.empty() || topic == nullptr || topics.contains(topic->id))
+        return fmt::format("the transaction of '{}' is committed, but {}-{} does not have its marker yet", id,
+                           partition.topic, partition.partition);
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 tier::CutMessage CutParticipant::on_request(const tier::CutMessage& request) {
@@ -17,14 +35,16 @@ tier::CutMessage CutParticipant::on_request(const tier::CutMessage& request) {
   tier::CutMessage reply{request.step};
   if (request.step == Step::hold) {
     if (holds_.size() >= kHoldsMax) return {};
-    reply.positions = hold(request.id).finished;
+    const Hold& held = hold(request);
+    reply.positions = held.finished;
+    if (!held.missing.empty()) reply.problem = held.missing.begin()->second;
   } else if (request.step == Step::note) {
-    reply.positions = positions_of(request.topics);
+    reply.positions = uploads_.note(request.id, request.topics);
   } else if (request.step == Step::release) {
     if (holds_.erase(request.id) == 0) return {};
     update_holds();
   } else if (request.step == Step::upload) {
-    reply.problem = uploads_.hurry(request.positions);
+    reply = uploads_.hurry(request.id, request.positions);
   } else if (request.step == Step::reconcile) {
     reply.positions = uploads_.reconciled(request.topics);
   } else if (request.step == Step::renew) {
@@ -46,54 +66,41 @@ void CutParticipant::update_holds() {
   held_until_ms_ = until_ms;
 }
 
-const CutParticipant::Hold& CutParticipant::hold(uint64_t id) {
-  const auto [at, is_new] = holds_.try_emplace(id, Hold{env_.clock->now().mono_ms + kHoldMs});
+const CutParticipant::Hold& CutParticipant::hold(const tier::CutMessage& request) {
+  const auto [at, is_new] = holds_.try_emplace(request.id, Hold{env_.clock->now().mono_ms + kHoldMs});
   if (!is_new) return at->second;
+  at->second.topics.insert_range(request.topics);
   held_until_ms_ = at->second.until_ms;
   for (const RunnerRef& runner :
        local_runners<ledger::RunnerBase>(views_.newest(), CoordinatorType::transaction))
-    await_markers(id, tier_key_of(runner->partition()));
+    await_markers(request.id, tier_key_of(runner->partition())).spawn();
   return at->second;
 }
 
-void CutParticipant::await_markers(uint64_t id, const meta::TierKey& key) {
-  update_holds();
-  const RunnerRef runner = runner_of(views_.newest(), CoordinatorType::transaction, key.partition.v);
-  const meta::Partition* state = views_.image().partition(key.topic_id, key.partition);
-  if (!holds_.contains(id) || !runner || state == nullptr) return;
-  ask_for_prepared(
-      *env_.control_loop, runner, [this, id, key, epoch = state->leader_epoch](bool may_have_some) {
-        if (may_have_some)
-          return void(
-              env_.control_loop->call_after(kMarkersStepMs, [this, id, key] { await_markers(id, key); }));
-        if (const auto held = holds_.find(id); held != holds_.end())
-          held->second.finished[key].cut.leader_epoch = epoch;
-      });
-}
-
-tier::CutPositions CutParticipant::positions_of(const std::vector<Uuid>& topics) const {
-  tier::CutPositions positions;
-  for (const Uuid& id : topics) {
-    const HostedTopic* hosted = views_.newest().hosted_topic(id);
-    if (hosted == nullptr) continue;
-    for (const PartitionRef& partition : hosted->partitions) {
-      if (!partition || uploads_.is_renewing({id, partition->name().partition})) continue;
-      const LeaderEpoch epoch = partition->leader_epoch();
-      const Result<partition::Offsets> offsets = partition->offsets({epoch});
-      if (!offsets || !offsets->end_known) continue;
-      const Offset end = offsets->high_watermark;
-      // After a recovery with older metadata, the last record is in neither tier until the leader has reconciled them
-      // with the store. A cut with a guess at its epoch would wait in vain for an upload of that history.
-      if (const meta::TierRef tier = partition->config()->tier;
-          tier && !tier->empty() && tier->end < end && end <= offsets->local_start)
-        continue;
-      const LeaderEpoch last_epoch =
-          end > offsets->log_start ? partition->lookup().epoch_of(end - 1) : kNoLeaderEpoch;
-      positions[{id, partition->name().partition}] = {offsets->log_start,
-                                                      {offsets->last_stable, end, last_epoch, epoch}};
+tier::Task<> CutParticipant::await_markers(uint64_t id, meta::TierKey key) {
+  while (true) {
+    const RunnerRef runner = runner_of(views_.newest(), CoordinatorType::transaction, key.partition.v);
+    const meta::Partition* state = views_.image().partition(key.topic_id, key.partition);
+    if (!runner || state == nullptr) co_return {};
+    const LeaderEpoch epoch = state->leader_epoch;
+    const Result<txn::Response> prepared =
+        co_await tier::Callback<txn::Response>([&](tier::Done<txn::Response> done) {
+          ask_for_prepared(*env_.control_loop, runner, std::move(done));
+        });
+    update_holds();
+    const auto held = holds_.find(id);
+    if (held == holds_.end()) co_return {};
+    if (prepared) {
+      std::string missing = missing_marker(*prepared, views_.image(), held->second.topics);
+      if (missing.empty()) {
+        held->second.missing.erase(key);
+        held->second.finished[key].cut.leader_epoch = epoch;
+        co_return {};
+      }
+      held->second.missing[key] = std::move(missing);
     }
+    CO_TRY(co_await tier::sleep_for(*env_.control_loop, kMarkersStepMs));
   }
-  return positions;
 }
 
 }  // namespace millrace::broker

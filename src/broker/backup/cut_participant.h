@@ -23,13 +23,14 @@ class CutParticipant {
  private:
   struct Hold {
     int64_t until_ms = 0;
-    tier::CutPositions finished{};  // the coordinators that have no markers left to write
+    std::set<Uuid> topics{};
+    tier::CutPositions finished{};  // the coordinators that have no markers left to write to these
+    std::map<meta::TierKey, std::string> missing{};  // one marker for each of the others
   };
 
-  const Hold& hold(uint64_t id);
-  void await_markers(uint64_t id, const meta::TierKey& key);
+  const Hold& hold(const tier::CutMessage& request);
+  tier::Task<> await_markers(uint64_t id, meta::TierKey key);
   void update_holds();
-  tier::CutPositions positions_of(const std::vector<Uuid>& topics) const;
 
   const BrokerEnvironment& env_;
   const ViewPublisher& views_;

@@ -4,7 +4,6 @@
 #include "broker/backup/cut_participant.h"
 #include "broker/quorum/peers.h"
 #include "broker/request/view_publisher.h"
-#include "broker/tiering/tier_commit.h"
 #include "meta/coordinator_topics.h"
 #include "meta/topic_config.h"
 
@@ -17,15 +16,23 @@ constexpr int64_t kCutRequestMs = 5'000;
 constexpr int64_t kHoldPollMs = 2;
 constexpr int64_t kUploadPollMsMax = 500;
 constexpr int64_t kHurryAgainMs = 1'000;
+constexpr std::string_view kDeletedSinceCut = "has lost records that were deleted after the cut";
 
-class CutRun : public std::enable_shared_from_this<CutRun> {
+class CutRun {
  public:
-  CutRun(const BackupContext& context, int64_t deadline_ms, std::function<void(Result<ClusterCut>)> done)
-      : c_(context), deadline_ms_(deadline_ms), done_(std::move(done)) {}
+  CutRun(const BackupContext& context, CutRequest request) : c_(context), request_(std::move(request)) {}
 
-  void start(const std::vector<Uuid>& topics) {
-    const Status planned = plan(topics);
-    planned ? hold() : finish(planned);
+  tier::Task<ClusterCut> run() {
+    CO_TRY(plan());
+    const Status status = co_await cut_and_upload();
+    if (!status || request_.point != 0) {
+      waiting_.clear();
+      kept_.clear();
+      hurry();
+    }
+    CO_TRY(status);
+    ASSERT(cut_.states.size() == all_.leaders.size());
+    co_return std::move(cut_);
   }
 
  private:
@@ -35,9 +42,31 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
     Leaders leaders;
   };
   enum StageNumber : uint8_t { kCoordinators, kOffsets, kData, kSchemas, kStages };
+  /// The latest replies to `upload`, which may come after the run has ended.
+  struct Complaints {
+    std::string problem;
+    std::set<meta::TierKey> lost;
+  };
 
   const meta::Image& before() const { return *cut_.image; }
-  int64_t now_ms() const { return c_.env.clock->now().mono_ms; }
+
+  tier::Task<> cut_and_upload() {
+    tier::CutPositions starts;
+    CO_TRY(co_await note(all_, starts));
+    const Status noted = co_await hold_and_note();
+    const Status released = co_await ask_all(coordinators_, CutStep::release, {}, held_);
+    CO_TRY(noted);
+    CO_TRY(released);
+    cut_.time_ms = std::max<int64_t>(c_.env.clock->now().wall_ms, 0);
+    for (auto& [key, position] : waiting_) position.cut.time_ms = cut_.time_ms;
+    CO_TRY(co_await c_.commit({}));
+    CO_TRY(confirm(c_.views.image()));
+    CO_TRY(take_restoring());
+    CO_TRY(co_await await_reconciliation());
+    CO_TRY(co_await await_uploads());
+    waiting_ = std::exchange(kept_, {});  // no point has kept the states that a branch took early
+    co_return co_await await_uploads();
+  }
 
   StageNumber stage_of(const std::string& topic) const {
     const auto matches = [&](std::string_view key) { return is_named_by(c_.config, before(), key, topic); };
@@ -48,123 +77,109 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
   Status add_leaders(const meta::Topic& topic, Leaders& leaders) const {
     for (int32_t number = 0; const meta::Partition& partition : topic.partitions) {
       const meta::TierKey key{topic.id, PartitionId(number++)};
-      if (partition.leader == kNoBroker)
-        return Error(ErrorCode::leader_not_available, partition_text(before(), key) + " has no leader");
       leaders[key] = partition.leader;
+      if (partition.leader != kNoBroker) continue;
+      const bool may_leave_out = request_.topics.empty() && !meta::is_coordinator_topic(topic.name);
+      return Error(ErrorCode::leader_not_available,
+                   partition_text(before(), key) + " has no leader. Start one of its brokers" +
+                       (may_leave_out ? ", or set backup.enable=false on that topic meanwhile" : ""));
     }
     return {};
   }
 
-  Status plan(std::vector<Uuid> topics) {
-    is_whole_cluster_ = topics.empty();
+  Status plan() {
+    all_.topics = request_.topics;
     before().topics().for_each([&](const std::string& name, const meta::TopicRef& topic) {
-      if (is_whole_cluster_ && meta::is_backed_up(before(), name)) topics.push_back(topic->id);
+      if (request_.topics.empty() && meta::is_backed_up(before(), name)) all_.topics.push_back(topic->id);
     });
-    for (const Uuid& id : topics) {
+    for (const Uuid& id : all_.topics) {
       const meta::Topic* topic = before().topic(id);
       if (topic == nullptr) return Error(ErrorCode::unknown_topic_id, "the topic was deleted");
       Stage& stage = stages_[stage_of(topic->name)];
       stage.topics.push_back(id);
       TRY(add_leaders(*topic, stage.leaders));
     }
-    if (const meta::Topic* transactions = before().topic(meta::kTransactionsTopic))
-      TRY(add_leaders(*transactions, coordinators_));
+    for (const Stage& stage : stages_) all_.leaders.insert_range(stage.leaders);
+    const meta::Topic* transactions = before().topic(meta::kTransactionsTopic);
+    if (transactions != nullptr && !all_.topics.empty()) TRY(add_leaders(*transactions, coordinators_));
     return {};
   }
 
   /// Asks each of the leaders' brokers once. Adds the positions that are of the expected leader epochs to `found`.
-  void ask_all(const Leaders& leaders, const tier::CutMessage& request, tier::CutPositions& found,
-               std::function<void(Status)> done) {
-    std::set<BrokerId> brokers;
-    for (const auto& [key, leader] : leaders) brokers.insert(leader);
-    if (brokers.empty()) return done({});
-    struct Round {
-      size_t left;
-      Status status{};
-    };
-    const auto round = std::make_shared<Round>(Round{brokers.size()});
-    for (const BrokerId broker : brokers) {
-      ask_participant(
-          c_, broker, request,
-          [this, self = shared_from_this(), &leaders, &found, broker, round,
-           done](const Result<tier::CutMessage>& reply) {
-            if (!reply) {
-              round->status =
-                  Error(ErrorCode::broker_not_available, fmt::format("broker {} has not answered", broker.v));
-            } else if (reply->step == CutStep::refused) {
-              round->status =
-                  Error(ErrorCode::request_timed_out,
-                        fmt::format("broker {} could not hold its commits for so long", broker.v));
-            } else {
-              for (const auto& [key, position] : reply->positions) {
-                if (leaders.contains(key) && before().partition(key.topic_id, key.partition)->leader_epoch ==
-                                                 position.cut.leader_epoch)
-                  found[key] = position;
-              }
-            }
-            if (--round->left == 0) done(round->status);
-          });
-    }
+  tier::Task<> ask_all(const Leaders& leaders, CutStep step, std::vector<Uuid> topics,
+                       tier::CutPositions& found) {
+    std::set<BrokerId> distinct;
+    for (const auto& [key, leader] : leaders) distinct.insert(leader);
+    const std::vector<BrokerId> brokers(distinct.begin(), distinct.end());
+    const tier::CutMessage request{step, id_, std::move(topics)};
+    Status status;
+    CO_TRY(co_await tier::for_each_at_once(brokers.size(), SIZE_MAX, [&](size_t i) -> tier::Task<> {
+      const Result<tier::CutMessage> reply = co_await ask_participant(c_, brokers[i], request);
+      if (!reply) {
+        status =
+            Error(ErrorCode::broker_not_available, fmt::format("broker {} has not answered", brokers[i].v));
+      } else if (reply->step == CutStep::refused) {
+        status = Error(ErrorCode::request_timed_out,
+                       fmt::format("broker {} could not hold its commits for so long", brokers[i].v));
+      } else {
+        if (!reply->problem.empty()) missing_marker_ = reply->problem;
+        for (const auto& [key, position] : reply->positions) {
+          if (leaders.contains(key) &&
+              before().partition(key.topic_id, key.partition)->leader_epoch == position.cut.leader_epoch)
+            found[key] = position;
+        }
+      }
+      co_return {};
+    }));
+    co_return status;
   }
 
-  void after(int64_t ms, void (CutRun::*step)()) {
-    if (c_.stopping) return finish(Error(ErrorCode::closed, "the broker is stopping"));
-    c_.env.control_loop->call_after(ms, [self = shared_from_this(), step] { (self.get()->*step)(); });
+  tier::Task<> note(const Stage& stage, tier::CutPositions& found) {
+    for (const auto& [key, leader] : stage.leaders) holders_.insert(leader);
+    CO_TRY(co_await ask_all(stage.leaders, CutStep::note, stage.topics, found));
+    for (const auto& [key, leader] : stage.leaders) {
+      if (!found.contains(key))
+        co_return Error(
+            ErrorCode::leader_not_available,
+            "the leader of " + partition_text(before(), key) +
+                " does not serve yet, or is replacing a damaged backup; see `millrace tier status`");
+    }
+    const int64_t pause_ms = c_.config.tier_sizes.cut_pause_ms;
+    if (pause_ms > 0) CO_TRY(co_await pause(pause_ms));
+    co_return {};
   }
 
   // A broker whose hold has ended would begin it again, but not before this time is over.
-  void hold() {
-    ask_all(coordinators_, {CutStep::hold, id_}, held_, [this](const Status& asked) {
-      if (!asked) return release(asked);
-      if (now_ms() - began_ms_ >= CutParticipant::kHoldMs * 3 / 4)
-        return release(Error(ErrorCode::request_timed_out,
-                             "the transaction coordinators have not finished their markers in time"));
-      held_.size() == coordinators_.size() ? note() : after(kHoldPollMs, &CutRun::hold);
-    });
+  tier::Task<> hold_and_note() {
+    const int64_t until_ms = c_.now_ms() + CutParticipant::kHoldMs * 3 / 4;
+    while (true) {
+      CO_TRY(co_await ask_all(coordinators_, CutStep::hold, all_.topics, held_));
+      if (c_.now_ms() >= until_ms)
+        co_return Error(ErrorCode::request_timed_out,
+                        missing_marker_.empty() ? "the transaction coordinators have not answered in time"
+                                                : missing_marker_ + ". Check the replicas of that partition");
+      if (held_.size() == coordinators_.size()) break;
+      CO_TRY(co_await pause(kHoldPollMs));
+    }
+    for (const Stage& stage : stages_) CO_TRY(co_await note(stage, waiting_));
+    co_return {};
   }
 
-  void note() {
-    const size_t number = next_stage_++;
-    if (number == kStages) return release({});
-    ask_all(stages_[number].leaders, {CutStep::note, id_, stages_[number].topics}, cut_.positions,
-            [this, number](const Status& asked) {
-              if (!asked) return release(asked);
-              for (const auto& [key, leader] : stages_[number].leaders) {
-                if (!cut_.positions.contains(key))
-                  return release(Error(ErrorCode::leader_not_available,
-                                       "the leader of " + partition_text(before(), key) +
-                                           " does not serve yet, or is replacing a damaged backup"));
-              }
-              const int64_t pause_ms = c_.config.tier_sizes.cut_pause_ms;
-              pause_ms > 0 ? after(pause_ms, &CutRun::note) : note();
-            });
+  tier::Task<> pause(int64_t ms) {
+    if (c_.stopping) co_return Error(ErrorCode::closed, "the broker is stopping");
+    if (request_.point != 0 && !c_.views.image().points().contains(request_.point))
+      co_return Error(ErrorCode::invalid_update_version, "another restore point was begun");
+    co_return co_await tier::sleep_for(*c_.env.control_loop, ms);
   }
 
-  void release(const Status& noted) {
-    ask_all(coordinators_, {CutStep::release, id_}, held_, [this, noted](const Status& released) {
-      if (!noted || !released) return finish(noted ? released : noted);
-      const int64_t time_ms = std::max<int64_t>(c_.env.clock->now().wall_ms, 0);
-      for (auto& [key, position] : cut_.positions) position.cut.time_ms = time_ms;
-      cut_.time_ms = time_ms;
-      commit_points(c_, {}, [this, self = shared_from_this()](const Status& synced) {
-        const Status confirmed = synced ? confirm(c_.views.image()) : synced;
-        if (!confirmed) return finish(confirmed);
-        // The order of the stages does not matter from here on.
-        for (Stage& stage : stages_) {
-          all_.topics.append_range(stage.topics);
-          all_.leaders.merge(stage.leaders);
-        }
-        await_reconciliation();
-      });
-    });
-  }
+  int64_t poll_ms() const { return std::clamp((c_.now_ms() - began_ms_) / 8, kHoldPollMs, kUploadPollMsMax); }
 
   // A replaced leader could have reported an old end. A new topic could have the output of a group whose offsets are in the cut.
   Status confirm(const meta::Image& now) const {
     const auto changed = [](std::string what) {
-      return Error(ErrorCode::leader_not_available, std::move(what) + " during the cut");
+      return Error(ErrorCode::cancelled, std::move(what) + " during the cut");
     };
-    for (const tier::CutPositions* positions : {&held_, &cut_.positions}) {
+    for (const tier::CutPositions* positions : {&held_, &waiting_}) {
       for (const auto& [key, position] : *positions) {
         const meta::Partition* partition = now.partition(key.topic_id, key.partition);
         if (partition != nullptr && partition->leader_epoch != position.cut.leader_epoch)
@@ -174,89 +189,135 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
     Status status;
     now.topics().for_each([&](const std::string& name, const meta::TopicRef& topic) {
       const meta::Topic* was = before().topic(topic->id);
-      const bool counts = is_whole_cluster_ || name == meta::kTransactionsTopic ||
-                          cut_.positions.contains({topic->id, PartitionId(0)});
+      const bool counts = request_.topics.empty() || name == meta::kTransactionsTopic ||
+                          all_.leaders.contains({topic->id, PartitionId(0)});
       if (counts && (was == nullptr || was->partitions.size() != topic->partitions.size()))
         status = changed("partitions of " + name + " were created");
     });
     return status;
   }
 
-  void await_reconciliation() {
-    ask_all(all_.leaders, {CutStep::reconcile, id_, all_.topics}, reconciled_, [this](const Status& asked) {
-      if (!asked) return finish(asked);
-      const meta::Image& now = c_.views.image();
-      const auto late = std::ranges::find_if(all_.leaders, [&](const auto& led) {
-        return !reconciled_.contains(led.first) && now.topic(led.first.topic_id) != nullptr;
+  // A partition takes no writes before its download has ended, so it is still the copy that its state describes.
+  Status take_restoring() {
+    for (const auto& [key, position] : waiting_) {
+      if (!position.is_restoring) continue;
+      const meta::TierRef state = before().tier(key.topic_id, key.partition);
+      if (!state || !state->cut || request_.point == 0)
+        return Error(ErrorCode::leader_not_available,
+                     partition_text(before(), key) + " is still being restored");
+      meta::TierState& taken = cut_.states[key] = *state;
+      taken.cut->time_ms = cut_.time_ms;
+    }
+    std::erase_if(waiting_, [](const auto& entry) { return entry.second.is_restoring; });
+    return {};
+  }
+
+  tier::Task<> await_reconciliation() {
+    tier::CutPositions reconciled;
+    while (true) {
+      hurry_if_due();
+      CO_TRY(co_await ask_all(all_.leaders, CutStep::reconcile, all_.topics, reconciled));
+      const auto late = std::ranges::find_if(waiting_, [&](const auto& entry) {
+        return !reconciled.contains(entry.first) && c_.views.image().topic(entry.first.topic_id) != nullptr;
       });
-      if (late == all_.leaders.end()) {
-        waiting_ = cut_.positions;
-        return await_uploads();
-      }
-      if (const Status unchanged = confirm(now); !unchanged) return finish(unchanged);
-      if (now_ms() < deadline_ms_) return after(poll_ms(), &CutRun::await_reconciliation);
-      finish(Error(ErrorCode::request_timed_out,
-                   "the leader of " + partition_text(now, late->first) + " has not read its manifest yet"));
-    });
+      if (late == waiting_.end()) co_return co_await c_.commit({});  // to see what the leaders have committed
+      CO_TRY(confirm(c_.views.image()));
+      CO_TRY(co_await wait_for("the leader of " + partition_text(before(), late->first) +
+                               " has not read its manifest yet"));
+    }
   }
 
-  int64_t poll_ms() const { return std::clamp((now_ms() - began_ms_) / 8, kHoldPollMs, kUploadPollMsMax); }
+  tier::Task<> await_uploads() {
+    while (true) {
+      for (auto at = waiting_.begin(); at != waiting_.end();) {
+        const Result<bool> is_taken = co_await take_state(at->first, at->second);
+        if (is_taken.code() == ErrorCode::cancelled)
+          co_return Error(ErrorCode::cancelled,
+                          partition_text(before(), at->first) + " " + is_taken.error().message);
+        CO_TRY(is_taken);
+        if (*is_taken && request_.point == 0) kept_.insert(*at);
+        at = *is_taken ? waiting_.erase(at) : std::next(at);
+      }
+      if (waiting_.empty()) co_return {};
+      if (!complaints_->problem.empty())
+        co_return Error(ErrorCode::kafka_storage_error, complaints_->problem);
+      hurry_if_due();
+      const auto& [key, position] = *waiting_.begin();
+      CO_TRY(co_await wait_for(
+          fmt::format("{} is not uploaded up to offset {}. `millrace tier status` shows failing uploads; an "
+                      "open transaction "
+                      "delays them, too (`millrace transaction list`, `millrace transaction find-hanging`)",
+                      partition_text(before(), key), position.cut.end.v)));
+    }
+  }
 
-  void await_uploads() {
-    const meta::Image& now = c_.views.image();
+  tier::Task<bool> take_state(const meta::TierKey& key, const tier::CutPosition& position) {
+    const meta::TierRef known = c_.views.image().tier(key.topic_id, key.partition);
+    CO_TRY_ASSIGN(std::optional<meta::TierState> state, state_at_cut(c_.views.image(), key, position));
+    bool is_lost = !state && complaints_->lost.contains(key) && complaints_->problem.empty();
+    if (state && known && known->start > position.start && position.start < position.cut.end) {
+      CO_TRY_ASSIGN(const auto manifest,
+                    co_await tier::read_manifest(c_.store(), *c_.env.remote, state->manifest));
+      is_lost = manifest->extents.front().begin > position.start;
+    }
+    if (is_lost) co_return Error(ErrorCode::cancelled, std::string(kDeletedSinceCut));
+    if (state) cut_.states[key] = std::move(*state);
+    co_return state.has_value();
+  }
+
+  tier::Task<> wait_for(std::string what) {
+    if (c_.now_ms() >= request_.deadline_ms) co_return Error(ErrorCode::request_timed_out, std::move(what));
+    if (request_.on_wait) request_.on_wait(what);
+    co_return co_await pause(poll_ms());
+  }
+
+  void hurry_if_due() {
+    if (c_.now_ms() < hurry_at_ms_) return;
+    hurry_at_ms_ = c_.now_ms() + kHurryAgainMs;
+    hurry();
+  }
+
+  // Also ends the holds of the partitions that it does not name. The metadata show the result.
+  void hurry() {
+    const tier::CutMessage nothing{CutStep::upload, id_};
     std::map<BrokerId, tier::CutMessage> requests;
-    for (auto at = waiting_.begin(); at != waiting_.end();) {
-      const auto& [key, position] = *at;
-      const meta::Partition* partition = now.partition(key.topic_id, key.partition);
-      const Result<meta::TierState> uploaded =
-          partition == nullptr ? meta::TierState() : state_at_cut(now, key, position);
-      if (uploaded) {
-        at = waiting_.erase(at);
-        continue;
+    for (const BrokerId broker : std::exchange(holders_, {})) requests.emplace(broker, nothing);
+    for (const tier::CutPositions* positions : {&waiting_, &kept_}) {
+      for (const auto& [key, position] : *positions) {
+        const meta::Partition* partition = c_.views.image().partition(key.topic_id, key.partition);
+        if (partition == nullptr || partition->leader == kNoBroker) continue;
+        requests.try_emplace(partition->leader, nothing).first->second.positions[key] = position;
+        holders_.insert(partition->leader);
       }
-      if (uploaded.code() != ErrorCode::operation_not_attempted) return finish(uploaded.error());
-      if (now_ms() >= deadline_ms_)
-        return finish(Error(ErrorCode::request_timed_out, uploaded.error().message));
-      if (now_ms() >= hurry_at_ms_ && partition->leader != kNoBroker)
-        requests.try_emplace(partition->leader, tier::CutMessage{CutStep::upload})
-            .first->second.positions.insert(*at);
-      ++at;
     }
-    if (waiting_.empty()) return finish({});
-    if (!upload_problem_.empty()) return finish(Error(ErrorCode::kafka_storage_error, upload_problem_));
-    if (!requests.empty()) hurry_at_ms_ = now_ms() + kHurryAgainMs;
-    // The metadata show the result.
-    for (const auto& [leader, request] : requests) {
-      ask_participant(c_, leader, request,
-                      [self = shared_from_this()](const Result<tier::CutMessage>& reply) {
-                        if (reply && !reply->problem.empty()) self->upload_problem_ = reply->problem;
-                      });
-    }
-    after(poll_ms(), &CutRun::await_uploads);
+    for (auto& [broker, request] : requests)
+      ask_to_upload(c_, broker, std::move(request), complaints_).spawn();
   }
 
-  void finish(const Status& status) {
-    c_.env.control_loop->post([self = shared_from_this(), status] {
-      status ? self->done_(std::move(self->cut_)) : self->done_(status.error());
-    });
+  static tier::Task<> ask_to_upload(const BackupContext& context, BrokerId broker, tier::CutMessage request,
+                                    std::shared_ptr<Complaints> complaints) {
+    CO_TRY_ASSIGN(const tier::CutMessage reply,
+                  co_await ask_participant(context, broker, std::move(request)));
+    if (!reply.problem.empty()) complaints->problem = reply.problem;
+    for (const auto& [key, position] : reply.positions) complaints->lost.insert(key);
+    co_return {};
   }
 
   const BackupContext& c_;
-  const int64_t deadline_ms_;
-  const std::function<void(Result<ClusterCut>)> done_;
+  const CutRequest request_;
   const uint64_t id_ = c_.env.random->next_u64();
-  const int64_t began_ms_ = now_ms();
+  const int64_t began_ms_ = c_.now_ms();
   ClusterCut cut_{c_.views.newest().image};
-  bool is_whole_cluster_ = false;
   std::array<Stage, kStages> stages_;
-  Stage all_;  // takes over the stages after the cut
-  size_t next_stage_ = 0;
+  Stage all_;
   Leaders coordinators_;
   tier::CutPositions held_;  // the coordinators that are ready
-  tier::CutPositions reconciled_;
+  std::string missing_marker_;
   tier::CutPositions waiting_;  // for their uploads
+  tier::CutPositions kept_;     // of a branch: those that are uploaded
+  std::set<BrokerId> holders_;  // they may keep records for this cut
   int64_t hurry_at_ms_ = 0;
-  std::string upload_problem_;
+  const std::shared_ptr<Complaints> complaints_ = std::make_shared<Complaints>();
 };
 
 }  // namespace
@@ -271,49 +332,41 @@ bool is_named_by(const BrokerConfig& config, const meta::Image& image, std::stri
   return std::ranges::any_of(split_list(texts), [&](std::string_view text) { return topic.contains(text); });
 }
 
-void ask_participant(const BackupContext& context, BrokerId broker, const tier::CutMessage& request,
-                     std::function<void(Result<tier::CutMessage>)> done) {
-  if (broker == context.config.node_id)
-    return context.env.control_loop->post(
-        [reply = context.ask_self(request), done = std::move(done)] { done(reply); });
-  context.peers.ask(broker, ledger::kCutApi, request.encode(), kCutRequestMs,
-                    [done = std::move(done)](const Result<MutableByteView>& reply) {
-                      reply ? done(tier::CutMessage::decode(*reply)) : done(reply.error());
-                    });
+tier::Callback<tier::CutMessage> ask_participant(const BackupContext& context, BrokerId broker,
+                                                 tier::CutMessage request) {
+  return tier::Callback<tier::CutMessage>(
+      [&context, broker, request = std::move(request)](const tier::Done<tier::CutMessage>& done) {
+        if (broker == context.config.node_id)
+          return context.env.control_loop->post([reply = context.ask_self(request), done] { done(reply); });
+        context.peers.ask(broker, ledger::kCutApi, request.encode(), kCutRequestMs,
+                          [done](const Result<MutableByteView>& reply) {
+                            reply ? done(tier::CutMessage::decode(*reply)) : done(reply.error());
+                          });
+      });
 }
 
-void make_cut(const BackupContext& context, std::vector<Uuid> topics, int64_t deadline_ms,
-              std::function<void(Result<ClusterCut>)> done) {
-  std::make_shared<CutRun>(context, deadline_ms, std::move(done))->start(topics);
+tier::Task<ClusterCut> make_cut(const BackupContext& context, CutRequest request) {
+  CutRun cut(context, std::move(request));
+  co_return co_await cut.run();
 }
 
-Result<meta::TierState> state_at_cut(const meta::Image& image, const meta::TierKey& key,
-                                     const tier::CutPosition& position) {
-  const meta::TierRef known = image.tier(key.topic_id, key.partition);
+Result<std::optional<meta::TierState>> state_at_cut(const meta::Image& now, const meta::TierKey& key,
+                                                    const tier::CutPosition& position) {
+  const meta::TierRef known = now.tier(key.topic_id, key.partition);
   meta::TierState state = known ? *known : meta::TierState();
-  state.start = std::max(state.start, position.start);
-  if (state.reaches(position.cut)) return state.cut_at(position.cut);
+  const bool has_moved_start = state.start > position.start;
+  state.start = position.start;
+  const bool has_records = !state.manifest.key.empty() || state.start >= position.cut.end;
+  if (has_records && state.reaches(position.cut)) return std::optional(state.cut_at(position.cut));
 
-  const auto never = [&](std::string_view why) {
-    return Error(ErrorCode::cancelled, fmt::format("{} {}", partition_text(image, key), why));
-  };
-  if (!meta::is_backed_up(image, image.topic(key.topic_id)->name)) return never("is no longer backed up");
+  const auto never = [](std::string_view why) { return Error(ErrorCode::cancelled, std::string(why)); };
+  const meta::Partition* partition = now.partition(key.topic_id, key.partition);
+  if (partition == nullptr) return never("was deleted before its upload");
+  if (!meta::is_backed_up(now, now.topic(key.topic_id)->name)) return never("is no longer backed up");
+  if (has_moved_start && state.end >= position.cut.end) return never(kDeletedSinceCut);
   if (state.compacted_end > position.cut.stable && !state.cut) return never("was compacted beyond the cut");
-  if (image.partition(key.topic_id, key.partition)->unclean_epoch > position.cut.leader_epoch)
-    return never("had an unclean election");
-  return Error(ErrorCode::operation_not_attempted,
-               fmt::format("{} is not uploaded up to offset {}. `millrace tier status` shows failing "
-                           "uploads; an open transaction "
-                           "delays them, too",
-                           partition_text(image, key), position.cut.end.v));
-}
-
-void commit_points(const BackupContext& context, control::CommitPoints request,
-                   std::function<void(Status)> done) {
-  context.ask_to_commit(std::move(request),
-                        [&context, done = std::move(done)](const Result<control::CommitPointsReply>& reply) {
-                          done(seen_outcome(reply, context.views.image()));
-                        });
+  if (partition->unclean_epoch > position.cut.leader_epoch) return never("had an unclean election");
+  return std::optional<meta::TierState>();
 }
 
 }  // namespace millrace::broker

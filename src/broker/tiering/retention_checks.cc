@@ -12,8 +12,15 @@ constexpr int64_t kCheckRetryMs = 2'000;
 // A short wait is normal if the store is busy, or if the total retention has just deleted the object.
 constexpr int64_t kCheckLongWaitMs = 15'000;
 
-Status has_a_byte(const Slice& bytes) {
-  return bytes.empty() ? Error(ErrorCode::corrupt, "it is too short") : Status();
+constexpr size_t kCheckReadBytes = size_t{16} << 20;
+
+Status verify_ranges(const std::vector<meta::ObjectRange>& ranges, const Slice& bytes) {
+  for (const meta::ObjectRange& range : ranges) {
+    const uint64_t position = range.position - ranges[0].position;
+    if (position + range.size > bytes.size()) return Error(ErrorCode::corrupt, "it is too short");
+    TRY(tier::verify_range(range, bytes.sub(position, range.size)));
+  }
+  return {};
 }
 
 }  // namespace
@@ -96,11 +103,13 @@ auto RetentionChecks::next_object(const Check& check, const meta::TierState& sta
   const tier::RemoteLog log(*env_.remote, state, check.end, waiter);
   const Offset start = std::max(state.start, check.partition->usage().offsets.local_start);
   TRY_ASSIGN(const std::optional<tier::Extent> page, log.first_page_from(std::max(start, check.pages_end)));
-  if (page) return Object{Object::Kind::page, page->range, page->end};
+  if (page) return Object{Object::Kind::page, {page->range}, page->end};
   const Offset next = std::max(start, check.pieces_end);
-  if (next >= check.end) return Object{Object::Kind::manifest, state.manifest, state.end};
-  TRY_ASSIGN(const tier::Extent block, log.last_block_in_piece(next));
-  return Object{Object::Kind::piece, block.range, block.end};
+  if (next >= check.end) return Object{Object::Kind::manifest, {state.manifest}, state.end};
+  TRY_ASSIGN(const std::vector<tier::Extent> blocks, log.adjacent_blocks(next, kCheckReadBytes));
+  Object piece{Object::Kind::piece, {}, blocks.back().end};
+  for (const tier::Extent& block : blocks) piece.ranges.push_back(block.range);
+  return piece;
 }
 
 // Not through the cache, which may have an object that the store has lost.
@@ -111,13 +120,16 @@ void RetentionChecks::probe(const CheckRef& check, const Object& object) {
       (object.kind == Object::Kind::page ? check->pages_end : check->pieces_end) = object.end;
       return end_turn(check, {}, false);
     }
-    std::string why = fmt::format("the object {} cannot be read: {}", object.range.key, read.error().message);
+    std::string why =
+        fmt::format("the object {} cannot be read: {}", object.ranges[0].key, read.error().message);
     if (tier::is_lost(read.code()))
       why += fmt::format(" (this affects records before offset {})", object.end.v);
     end_turn(check, Error(read.code(), why), false);
   };
-  const uint64_t last_byte = object.range.position + object.range.size - 1;
-  env_.remote->store.get(object.range.key, last_byte, 1, has_a_byte, *env_.control_loop, on_read);
+  const meta::ObjectRange& first = object.ranges.front();
+  const uint64_t size = object.ranges.back().position + object.ranges.back().size - first.position;
+  env_.remote->store.get(first.key, first.position, size, std::bind_front(verify_ranges, object.ranges),
+                         *env_.control_loop, on_read);
 }
 
 // After a pause, this broker may not know yet that the objects which it has found are no longer those of the partition.

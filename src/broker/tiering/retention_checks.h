@@ -1,4 +1,4 @@
-// Before a leader deletes uploaded records from its disk, it checks that the store still has their objects. If a bucket was emptied or
+// Before a leader deletes uploaded records from its disk, it checks that the store has their objects undamaged. If a bucket was emptied or
 // its server is gone for good, the disks have the last copy. Runs on the control loop.
 #pragma once
 
@@ -14,7 +14,7 @@ class RetentionChecks {
                   ControllerChannel& controller)
       : env_(env), config_(config), views_(views), controller_(controller) {}
 
-  /// Reads the last byte of each page and piece of the local records below `end`, and then that of the manifest. Finally it
+  /// Verifies the pages and blocks of the local records below `end`, and then the manifest. Finally it
   /// brings the metadata up to date. Tries until that succeeds, the leader epoch of the partition ends, its tiering was switched off, or
   /// the next call has kNoOffset. A check that is running keeps its own end if that is lower, so that it finishes in a log that keeps growing.
   void request(const PartitionRef& partition, Offset end, Done done);
@@ -42,8 +42,8 @@ class RetentionChecks {
   struct Object {
     enum class Kind { page, piece, manifest };  // in the order of the check
     Kind kind = Kind::manifest;
-    meta::ObjectRange range{};
-    Offset end{0};  // of the records that need it
+    std::vector<meta::ObjectRange> ranges{};  // adjacent, in one object
+    Offset end{0};                            // of the records that need it
   };
 
   bool is_current(const Check& check) const;

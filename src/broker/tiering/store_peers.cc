@@ -4,6 +4,7 @@
 
 #include "broker/quorum/peers.h"
 #include "tier/object_names.h"
+#include "tier/store.h"
 
 namespace millrace::broker {
 namespace {
@@ -11,6 +12,8 @@ namespace {
 using Verdict = tier::FindReply::Verdict;
 
 constexpr int64_t kStepsBetweenWrites = 60;
+constexpr int64_t kStepsAfterFailedRemoval = 5;
+constexpr int kFailedRemovalsUntilProblem = 3;
 constexpr int64_t kFindRequestMs = 5'000;
 
 std::vector<BrokerId> unfenced_brokers(const meta::Image& image) {
@@ -64,11 +67,24 @@ void StorePeers::remove_earlier(const std::string& prefix, const std::string& fo
   store_.list(folder, prefix, *env_.control_loop, [this, prefix](const Result<io::ObjectListing>& listing) {
     is_writing_ = false;
     if (!listing) return;
+    std::vector<std::string> keys;
     for (const auto& object : listing->objects) {
-      if (object.key.starts_with(prefix) && object.key != own_key_)
-        store_.remove(object.key, *env_.control_loop, [](const Status&) {});
+      if (object.key.starts_with(prefix) && object.key != own_key_) keys.push_back(object.key);
     }
+    tier::spawn(
+        tier::remove_objects({*env_.control_loop, store_}, std::move(keys)), [this](const Status& removed) {
+          failed_removals_ = removed ? 0 : std::min(failed_removals_ + 1, kFailedRemovalsUntilProblem);
+          if (removed) return;
+          removal_failure_ = removed.error().message;
+          if (failed_removals_ < kFailedRemovalsUntilProblem) steps_until_write_ = kStepsAfterFailedRemoval;
+        });
   });
+}
+
+std::string StorePeers::removal_problem() const {
+  return failed_removals_ < kFailedRemovalsUntilProblem
+             ? ""
+             : "unused objects are not deleted: " + removal_failure_;
 }
 
 // Each object is judged once. If it appeared in the other store later, someone would have copied it there.

@@ -31,6 +31,8 @@ class StorePeers {
   Status check(const meta::Image& image) const;
   /// Why this broker cannot write to the store, or which live broker has another store or none; empty if neither is the case.
   std::string problem(const meta::Image& image) const;
+  /// Why this broker cannot delete its earlier objects; empty if it can. That shows long before the first collection.
+  std::string removal_problem() const;
   /// Whether this broker does the work that concerns no single partition: it has the lowest id of those that are not fenced.
   bool is_first_of_live(const meta::Image& image) const;
 
@@ -67,6 +69,8 @@ class StorePeers {
   Status written_;
   int64_t steps_until_write_ = 0;
   bool is_writing_ = false;
+  int failed_removals_ = 0;  // writes in a row whose earlier objects have stayed
+  std::string removal_failure_;
   std::map<BrokerId, Witness> witnesses_;
   std::map<BrokerId, Search> searches_;
 };

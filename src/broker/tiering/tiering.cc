@@ -1,7 +1,6 @@
 #include "broker/tiering/tiering.h"
 
-#include "broker/cluster/controller_channel.h"
-#include "broker/request/view_publisher.h"
+#include "broker/tiering/tier_commit.h"
 
 namespace millrace::broker {
 namespace {
@@ -26,14 +25,18 @@ Tiering::WithStore::WithStore(Tiering& owner, ControllerChannel& controller, Pee
                });
              }),
       peers(owner.env_, store, nodes, owner.config_.node_id),
-      collector(owner.env_, owner.config_, owner.views_, controller, peers),
+      timelines(owner.env_, owner.config_, owner.views_, controller, peers),
+      collector(owner.env_, owner.config_, owner.views_, controller, peers, timelines),
       checks(owner.env_, owner.config_, owner.views_, controller),
-      points({owner.env_, owner.config_, owner.views_, controller, nodes,
+      context{owner.env_,
+              owner.config_,
+              owner.views_,
+              controller,
+              nodes,
               [&owner](const tier::CutMessage& request) { return owner.on_cut_request(request); },
-              [&controller](control::CommitPoints request, BackupContext::CommitDone done) {
-                controller.ask(std::move(request), std::move(done));
-              }},
-             peers) {}
+              [&owner, &controller](control::CommitPoints request) {
+                return commit_points(controller, owner.views_, std::move(request));
+              }} {}
 
 Tiering::Tiering(const BrokerEnvironment& env, const BrokerConfig& config, const ViewPublisher& views,
                  ControllerChannel& controller, Peers& peers, ImageApplier& applier,
@@ -43,7 +46,8 @@ Tiering::Tiering(const BrokerEnvironment& env, const BrokerConfig& config, const
       views_(views),
       with_store_(env.object_store == nullptr ? nullptr
                                               : std::make_unique<WithStore>(*this, controller, peers)),
-      uploads_(env, config, views, controller, lease, with_store_ ? &with_store_->peers : nullptr),
+      uploads_(env, config, views, controller, lease, with_store_ ? &with_store_->peers : nullptr,
+               with_store_ ? &with_store_->timelines : nullptr),
       downloads_(env, config, views, applier) {
   register_metrics();
 }
@@ -55,7 +59,7 @@ void Tiering::begin_stop() {
   if (!with_store_) return;
   with_store_->collector.begin_stop();
   with_store_->checks.begin_stop();
-  with_store_->points.begin_stop();
+  with_store_->context.stopping = true;
 }
 
 tier::FindReply Tiering::on_find_request(const tier::FindRequest& request) {
@@ -77,7 +81,6 @@ void Tiering::step() {
   const meta::Image& image = views_.image();
   refresh();
   if (with_store_) {
-    with_store_->collector.step();
     with_store_->points.step();
     with_store_->remote.blocks->set_rate(
         config_.setting_int(image, "remote.log.manager.fetch.max.bytes.per.second"));
@@ -98,6 +101,8 @@ void Tiering::step() {
 void Tiering::step_store() {
   if (stopping_ || !with_store_) return;
   with_store_->peers.step(views_.image());
+  with_store_->collector.step();
+  with_store_->timelines.step();
   with_store_->store.step();
   const int64_t interval_ms = config_.setting_int(views_.image(), "remote.log.manager.task.interval.ms");
   env_.control_loop->call_after(std::min(interval_ms, kPeersStepMsMax), [this] { step_store(); });
@@ -110,13 +115,21 @@ std::string Tiering::store_problem() const {
   return with_store_->peers.problem(views_.image());
 }
 
+// Several can be lasting, such as a foreign timeline and the lack of a setting after a restore of the disks.
 std::string Tiering::problem() const {
+  std::string text;
   for (const auto& [name, topic] : topics_) {
-    if (!topic.problem.empty()) return topic.problem;
+    if (text.empty()) text = topic.problem;
   }
-  if (const std::string text = store_problem(); !text.empty()) return text;
-  if (with_store_ && !with_store_->points.problem().empty()) return with_store_->points.problem();
-  return read_problems_.latest();
+  if (text.empty()) text = store_problem();
+  if (text.empty() && with_store_) text = with_store_->points.problem();
+  if (text.empty()) text = read_problems_.latest();
+  if (!with_store_) return text;
+  std::string of_deletion = with_store_->timelines.problem();
+  if (text.empty() && of_deletion.empty()) of_deletion = with_store_->collector.problem();
+  if (text.empty() && of_deletion.empty()) of_deletion = with_store_->peers.removal_problem();
+  if (text.contains(of_deletion)) return text;
+  return text.empty() ? of_deletion : text + ". Also, " + of_deletion;
 }
 
 std::string Tiering::report() {
@@ -157,9 +170,10 @@ void Tiering::register_metrics() {
                         if (with_store_ && makes_backups(config_, views_.image()))
                           samples.push_back({{}, static_cast<double>(with_store_->points.age_ms()) / 1'000});
                       });
-  env_.metrics->single_gauge("millrace_tier_failing",
-                             "1 while uploads, reads from the object store or restore points fail.",
-                             [this] { return problem().empty() ? 0.0 : 1.0; });
+  env_.metrics->single_gauge(
+      "millrace_tier_failing",
+      "1 while uploads, reads from the object store, restore points or deletions fail.",
+      [this] { return problem().empty() ? 0.0 : 1.0; });
 }
 
 }  // namespace millrace::broker

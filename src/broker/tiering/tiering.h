@@ -2,14 +2,15 @@
 // on the control loop. docs/internals/tiered-storage.md has the design.
 #pragma once
 
+#include "broker/backup/backup_job.h"
 #include "broker/backup/cut_participant.h"
 #include "broker/backup/downloads.h"
-#include "broker/backup/point_maker.h"
 #include "broker/tiering/collector.h"
 #include "broker/tiering/metered_store.h"
 #include "broker/tiering/read_problems.h"
 #include "broker/tiering/retention_checks.h"
 #include "broker/tiering/store_peers.h"
+#include "broker/tiering/timeline_keeper.h"
 #include "broker/tiering/uploads.h"
 
 namespace millrace::broker {
@@ -22,7 +23,7 @@ class Tiering {
   /// Null if the broker has no object store.
   const tier::RemoteStorage* remote() const { return with_store_ ? &with_store_->remote : nullptr; }
   /// The same. From any thread.
-  PointMaker* points() { return with_store_ ? &with_store_->points : nullptr; }
+  BackupService* backups() { return with_store_ ? &with_store_->backups : nullptr; }
   /// Call it once the broker has registered, because its metadata may be old before that.
   void start() {
     step();
@@ -41,12 +42,15 @@ class Tiering {
   bool delays_compaction(const partition::Partition& partition) const {
     return uploads_.delays_compaction(partition);
   }
-  /// See RetentionChecks::request(). A broker without a store confirms nothing.
+  /// See RetentionChecks::request(). A broker without a store confirms nothing, and neither does one whose objects another copy
+  /// of the cluster may delete.
   void confirm_stored(const PartitionRef& partition, Offset end, RetentionChecks::Done done) {
-    if (with_store_) with_store_->checks.request(partition, end, std::move(done));
+    if (!with_store_) return;
+    with_store_->checks.request(partition, with_store_->timelines.ownership().is_retired ? kNoOffset : end,
+                                std::move(done));
   }
 
-  /// Why uploads, reads or restore points fail; empty if they do not.
+  /// Why uploads, reads, restore points or deletions fail; empty if they do not.
   std::string problem() const;
   /// The text of kTierReport (base/monitoring/broker_report.h), as of the current metadata.
   std::string report();
@@ -58,9 +62,12 @@ class Tiering {
     MeteredStore store;
     tier::RemoteStorage remote;
     StorePeers peers;
+    TimelineKeeper timelines;
     Collector collector;
     RetentionChecks checks;
-    PointMaker points;
+    BackupContext context;
+    PointMaker points{context, peers, timelines};
+    BackupService backups{context, peers, timelines, points};
   };
 
   void step();

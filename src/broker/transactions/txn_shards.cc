@@ -91,11 +91,12 @@ void list_transactions(const SharedCall& call, const RunnerRef& runner, txn::Lis
              });
 }
 
-void ask_for_prepared(io::Loop& home, const RunnerRef& runner, std::function<void(bool)> done) {
-  const txn::List prepared{[](const std::string&, const txn::Transaction& t) { return t.prepared(); }};
+void ask_for_prepared(io::Loop& home, const RunnerRef& runner,
+                      std::function<void(Result<txn::Response>)> done) {
+  const txn::List prepared{[](const std::string&, const txn::Transaction& t) { return t.prepared(); }, true};
   ask_runner(home, std::static_pointer_cast<TxnRunner>(runner), prepared, txn::RequestContext(),
-             [then = std::move(done)](const TxnRunner::Answer& answer) {
-               then(!answer.ok() || !answer->transactions.empty());
+             [then = std::move(done)](TxnRunner::Answer answer) {
+               answer.ok() ? then(std::move(*answer)) : then(answer.code());
              });
 }
 

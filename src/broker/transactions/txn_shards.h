@@ -22,8 +22,9 @@ void ask_txn_coordinator(const SharedCall& call, txn::Request request, TxnDone d
 /// `runner`: one of this broker's transaction coordinators.
 void list_transactions(const SharedCall& call, const RunnerRef& runner, txn::List request, TxnDone done);
 
-/// `done` gets false if the coordinator has written all markers of the transactions that it has decided. It runs on `home`.
-void ask_for_prepared(io::Loop& home, const RunnerRef& runner, std::function<void(bool may_have_some)> done);
+/// Lists the transactions that are decided, each with the partitions whose markers are not known to be written. `done` runs on `home`.
+void ask_for_prepared(io::Loop& home, const RunnerRef& runner,
+                      std::function<void(Result<txn::Response>)> done);
 
 /// The error's number in a response. Versions of the API below `fenced_from` do not know PRODUCER_FENCED.
 int16_t txn_error(const Call& call, ErrorCode error, int16_t fenced_from = 0);

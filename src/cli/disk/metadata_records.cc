@@ -140,6 +140,11 @@ struct MetadataRecordJson {
             {"time_ms", r.point->time_ms},
             {"key", r.point->object.key}};
   }
+  Json operator()(const meta::TimelinesRecord& r) const {
+    return {{"type", "timelines"},
+            {"current", fmt::format("{:016x}", r.timelines.current().v)},
+            {"term", r.timelines.term.v}};
+  }
   Json operator()(const meta::MirrorRecord& r) const {
     if (!r.state) return {{"type", "remove_mirror"}, {"name", r.name}};
     return {{"type", "mirror"},

@@ -1,10 +1,12 @@
 // `millrace backup`, `millrace topic restore` and `millrace topic branch`.
 #include <fmt/format.h>
 
+#include "base/binary/endian.h"
 #include "base/strings/hex.h"
 #include "base/strings/text.h"
 #include "cli/arguments.h"
 #include "cli/output/table.h"
+#include "cli/output/terminal.h"
 #include "cli/store/store_commands.h"
 #include "cli/units.h"
 #include "client/admin/backup.h"
@@ -33,6 +35,13 @@ Result<wire::BackupRequest> request_for(const PointChoice& choice, const Session
   wire::BackupRequest request;
   if (!choice.cluster.empty()) {
     TRY_ASSIGN(request.cluster, parse_backup_cluster(choice.cluster));
+  }
+  if (!choice.timeline.empty()) {
+    uint8_t id[sizeof(int64_t)];
+    if (!decode_hex(choice.timeline, id))
+      return Error(ErrorCode::invalid_argument,
+                   "--timeline needs the 16 hexadecimal digits that `millrace backup timelines` shows");
+    request.timeline = load_be<int64_t>(id);
   }
   if (!choice.at.empty()) {
     TRY_ASSIGN(const int64_t at_ms, parse_time(choice.at, session.wall_ms()));
@@ -73,6 +82,7 @@ Status await_downloads(Session& session, const wire::BackupResponse& response) {
   constexpr int64_t kLookMs = 50;
   constexpr int64_t kProblemMs = 10'000;
   for (const auto& topic : response.topics) {
+    if (!topic.problem.empty()) continue;
     std::vector<client::TopicPartition> partitions;
     for (int32_t i = 0; i < std::ssize(topic.ends); ++i) partitions.push_back({topic.name, i});
     int64_t fine_ms = session.mono_ms();
@@ -123,7 +133,14 @@ Status create_copies(Session& session, BackupAction action, wire::BackupRequest 
   if (!request.offsets.empty() && !response.topics.empty() && std::ranges::max(response.topics[0].ends) == 0)
     complain("the branch is empty, because its source has no complete batch before that position");
   if (!no_wait) TRY(await_downloads(session, response));
-  return print_copied_topics(response, no_wait ? "created" : "ready", output);
+  TRY(print_copied_topics(response, no_wait ? "created" : "ready", output));
+  const auto damaged =
+      std::ranges::count_if(response.topics, [](const auto& topic) { return !topic.problem.empty(); });
+  if (damaged == 0) return {};
+  return Error(ErrorCode::io_error, "the topics were created, but the tiered records of " +
+                                        counted(damaged, "topic") +
+                                        " may be incomplete. `millrace tier verify` reads them; see "
+                                        "\"Missing or damaged objects\" in docs/operating/tiered-storage.md");
 }
 
 Result<std::vector<int64_t>> branch_offsets(const TopicBranch& options, Session& session) {
@@ -189,6 +206,30 @@ Status execute(const BackupClusters&, const CommandContext& context) {
                id == view.cluster_id() ? Cell(std::string("this cluster")) : Cell()});
   }
   return print_table(table, context.output, "the object store is empty");
+}
+
+Status execute(const BackupTimelines& options, const CommandContext& context) {
+  TRY_ASSIGN(const std::unique_ptr<Session> session, Session::open(context.connection));
+  TRY_ASSIGN(wire::BackupRequest request, request_for(options.from, *session));
+  TRY_ASSIGN(const auto listed,
+             client::ask_backup(*session, BackupAction::list_timelines, std::move(request), 0));
+  Table table({{"timeline", "TIMELINE"}, {"newest_point", "NEWEST RESTORE POINT"}, {"note", "NOTE"}});
+  for (size_t i = 0; i < std::min(listed.topics.size(), listed.points.size()); ++i) {
+    const std::string& note = listed.topics[i].problem;
+    table.add(
+        {listed.topics[i].name, utc_time(listed.points[i].time_ms), note.empty() ? Cell() : Cell(note)});
+  }
+  return print_table(table, context.output, "there is no restore point");
+}
+
+Status execute(const BackupTakeOver& options, const CommandContext& context) {
+  TRY(confirm(options.yes,
+              "deleting the records and restore points that only other copies of this cluster have"));
+  TRY_ASSIGN(const std::unique_ptr<Session> session, Session::open(context.connection));
+  TRY_ASSIGN(const auto retired, client::ask_backup(*session, BackupAction::take_over, {}, 0));
+  Table table({{"timeline", "RETIRED TIMELINE"}});
+  for (const auto& timeline : retired.topics) table.add({timeline.name});
+  return print_table(table, context.output, "no other copy of this cluster has a claim on its folder");
 }
 
 Status execute(const BackupVerify& options, const CommandContext& context) {

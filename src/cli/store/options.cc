@@ -20,6 +20,12 @@ void add_point_time(CLI::App* c, PointChoice& from) {
       ->type_name("TIME");
 }
 
+void add_backup_timeline(CLI::App* c, PointChoice& from) {
+  c->add_option("--timeline", from.timeline,
+                "If several copies of that cluster have used its folder: the one to take")
+      ->type_name("ID");
+}
+
 void add_upload_wait(CLI::App* c, double& seconds) {
   c->add_option("--wait", seconds,
                 "How long to wait for uploads and open transactions, in seconds (default 1200)")
@@ -50,21 +56,35 @@ void add_backup(CommandTable& table) {
   add_upload_wait(table.broker_command(*backup, "now", "Make a restore point", now), now.wait_s);
 
   auto& list = table.make_options<BackupList>();
-  add_backup_cluster(table.broker_command(*backup, "list", "Show the restore points", list), list.from);
+  CLI::App* c = table.broker_command(*backup, "list", "Show the restore points", list);
+  add_backup_cluster(c, list.from);
+  add_backup_timeline(c, list.from);
 
   table.broker_command(*backup, "clusters", "Show the clusters that have a folder in the object store",
                        table.make_options<BackupClusters>());
 
+  auto& timelines = table.make_options<BackupTimelines>();
+  c = table.broker_command(*backup, "timelines",
+                           "Show the copies of a cluster that have restore points in its folder", timelines);
+  add_backup_cluster(c, timelines.from);
+
+  auto& take_over = table.make_options<BackupTakeOver>();
+  c = table.broker_command(
+      *backup, "take-over",
+      "Give up what other copies of this cluster have in its folder, and resume deletions", take_over);
+  add_yes(c, take_over.yes);
+
   auto& verify = table.make_options<BackupVerify>();
-  CLI::App* c =
-      table.broker_command(*backup, "verify", "Read and check all records of a restore point", verify);
+  c = table.broker_command(*backup, "verify", "Read and check all records of a restore point", verify);
   add_backup_cluster(c, verify.from);
+  add_backup_timeline(c, verify.from);
   add_point_time(c, verify.from);
 
   auto& restore = table.make_options<BackupRestore>();
   c = table.broker_command(*backup, "restore",
                            "Restore another cluster's topics, groups, users and ACLs into this one", restore);
   add_backup_cluster(c, restore.from)->required();
+  add_backup_timeline(c, restore.from);
   add_point_time(c, restore.from);
   add_no_download_wait(c, restore.no_wait);
 }

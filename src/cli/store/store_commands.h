@@ -16,8 +16,9 @@ struct TierVerify {
 };
 
 struct PointChoice {
-  std::string cluster;  // empty: the one that the command connects to
-  std::string at;       // empty: the newest point
+  std::string cluster;   // empty: the one that the command connects to
+  std::string at;        // empty: the newest point
+  std::string timeline;  // empty: the only one
 };
 struct BackupNow {
   double wait_s = 1'200;
@@ -26,6 +27,12 @@ struct BackupList {
   PointChoice from;
 };
 struct BackupClusters {};
+struct BackupTimelines {
+  PointChoice from;
+};
+struct BackupTakeOver {
+  bool yes = false;
+};
 struct BackupVerify {
   PointChoice from;
 };
@@ -53,6 +60,8 @@ Status execute(const TierVerify& options, const CommandContext& context);
 Status execute(const BackupNow& options, const CommandContext& context);
 Status execute(const BackupList& options, const CommandContext& context);
 Status execute(const BackupClusters& options, const CommandContext& context);
+Status execute(const BackupTimelines& options, const CommandContext& context);
+Status execute(const BackupTakeOver& options, const CommandContext& context);
 Status execute(const BackupVerify& options, const CommandContext& context);
 Status execute(const BackupRestore& options, const CommandContext& context);
 Status execute(const TopicRestore& options, const CommandContext& context);

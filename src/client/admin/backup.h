@@ -18,7 +18,11 @@ namespace millrace::client {
 ///   restore_topic    topic, new_topic, at_ms       the point and the new topic
 ///   branch           topic, new_topic, offsets     the new topic
 ///   list_clusters                                  the newest point of each cluster in the store; its time is -1 if there is none
+///   list_deleted                                   the names of the deleted topics that can be restored, and the newest point of each
+///   list_timelines   cluster                       for each history with points: its id as a topic's name, a note as its problem, and its newest point
+///   take_over                                      the ids of the timelines that it has retired, as the names of topics
 ///
+/// `timeline` chooses a history in the folder of another cluster. A restored topic has a problem if one of its tiered objects is missing.
 /// `make_point` and `verify` also return an error message without a code if the point needs the folder of another cluster.
 /// `cluster` is zero for the broker's own. `at_ms` chooses the newest point up to that time, and -1 the newest of all. `offsets` is
 /// empty, or has the end of the branch for each partition; -1 is the current end. A topic's `ends` are the offsets at which the

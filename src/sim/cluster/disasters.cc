@@ -52,7 +52,10 @@ class Disaster {
       has_gone_back = true;
     }
     heal();
-    drill_.await([this, has_gone_back] { return tier_problem(world_.object_store, nodes_, has_gone_back); });
+    drill_.await([this, has_gone_back] {
+      drill_.take_over_if_asked();
+      return tier_problem(world_.object_store, nodes_, has_gone_back);
+    });
     if (!drill_.failed()) judge();
   }
 

@@ -225,6 +225,18 @@ ErrorCode Drill::restore_cluster(const Uuid& from) {
   return error_from_wire(response->error_code);
 }
 
+void Drill::take_over_if_asked() {
+  const auto asks = [](const auto& node) {
+    return node->broker().tiering_problem().contains("backup take-over");
+  };
+  if (std::ranges::none_of(nodes_, asks)) return;
+  wire::BackupRequest request;
+  request.action = static_cast<int8_t>(BackupAction::take_over);
+  world_.count("take-overs of the store");
+  (void)call(client::Target::any(), request);
+  pass(1'000);
+}
+
 // --- the judge ---
 
 std::set<int64_t> Drill::records_on(SimNode& node, bool set_aside) {

@@ -43,6 +43,8 @@ class Drill final : public ClientProcess {
   ErrorCode add_voter(BrokerId node);
   ErrorCode remove_voter(BrokerId node);
   ErrorCode restore_cluster(const Uuid& from);
+  /// As the operator does if a node's /health reports another copy of the cluster.
+  void take_over_if_asked();
 
   // --- the judge ---
   /// Says beforehand what may be lost: exactly the acknowledged records that no disk of `survivors` has now.

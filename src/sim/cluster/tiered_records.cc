@@ -16,7 +16,8 @@ namespace millrace::sim {
 namespace {
 
 // `root`: the image of the oldest restore point, or the current one.
-std::string garbage_in(const SimObjectStore& store, const meta::Image& root, const meta::TierKey& key) {
+std::string garbage_in(const SimObjectStore& store, const meta::Image& root, const meta::Image& current,
+                       const meta::TierKey& key) {
   const meta::TierRef known = root.tier(key.topic_id, key.partition);
   if (!known) return {};
   const bool is_deleted = root.topic(key.topic_id) == nullptr;
@@ -30,14 +31,21 @@ std::string garbage_in(const SimObjectStore& store, const meta::Image& root, con
     is_lender = true;
     reached.merge(TieredRecords(store, *borrower).keys);
   });
+  current.points().for_each([&](int64_t, const meta::RestorePoint& point) {
+    for (const meta::Loan& loan : point.loans) {
+      if (!std::ranges::contains(loan.lenders, key.topic_id) || key.partition.v >= std::ssize(loan.manifests))
+        continue;
+      is_lender = true;
+      reached.merge(
+          TieredRecords(store, {.manifest = loan.manifests[static_cast<size_t>(key.partition.v)]}).keys);
+    }
+  });
   if (is_deleted && !is_lender) return "its deleted topic is never forgotten";
   const std::string folder = tier::partition_folder(root.cluster_id(), key.topic_id, key.partition);
   for (auto at = store.objects().lower_bound(folder);
        at != store.objects().end() && at->first.starts_with(folder); ++at) {
     const int64_t sequence = tier::object_name_of(folder, at->first).value().sequence;
-    const bool is_spared = sequence > state.spared_after && sequence <= state.spared_to;
-    if (sequence <= state.sequence && !is_spared && !reached.contains(at->first))
-      return at->first + " is never collected";
+    if (sequence <= state.sequence && !reached.contains(at->first)) return at->first + " is never collected";
   }
   return {};
 }
@@ -50,28 +58,6 @@ std::map<BrokerId, int64_t> trusted_times(const std::vector<std::unique_ptr<SimN
     if (node->plan().is_broker && clock.trusted(clock.now())) times[node->id()] = clock.now().wall_ms;
   }
   return times;
-}
-
-// The latest time of a restore point that only the store has.
-std::optional<int64_t> unknown_point_ms(const SimObjectStore& store, const meta::Image& image) {
-  std::optional<int64_t> latest;
-  for (const auto& [key, object] : store.objects()) {
-    const std::optional<tier::PointName> point = tier::point_name_of(image.cluster_id(), key);
-    if (point && !image.points().contains(point->number))
-      latest = std::max(latest.value_or(point->time_ms), point->time_ms);
-  }
-  return latest;
-}
-
-// The leader, or the first broker that is not fenced if the topic is deleted.
-BrokerId collector_of(const meta::Image& image, const meta::TierKey& key) {
-  if (const meta::Partition* partition = image.partition(key.topic_id, key.partition))
-    return partition->leader;
-  BrokerId first = kNoBroker;
-  image.brokers().for_each([&](BrokerId id, const meta::BrokerRef& broker) {
-    if (first == kNoBroker && !broker->fenced) first = id;
-  });
-  return first;
 }
 
 std::string difference(SimNode& node, const partition::Partition& replica, const meta::TierState& state,
@@ -151,13 +137,6 @@ std::string tier_problem(const SimObjectStore& store, const std::vector<std::uni
   const std::map<BrokerId, int64_t> trusted = trusted_times(nodes);
   // Older metadata can name a point that had expired. Only a broker with a trusted clock lets it expire again.
   if (!root && (!has_gone_back || !trusted.empty())) return "the oldest restore point is missing";
-  // A collector waits for an unknown point while it distrusts its clock, or has set it back to before that point. Any other has expired
-  // long before the verdict.
-  const std::optional<int64_t> point_ms = unknown_point_ms(store, *image);
-  const auto may_wait = [&](BrokerId collector) {
-    if (!point_ms || collector == kNoBroker) return false;
-    return !trusted.contains(collector) || trusted.at(collector) < *point_ms;
-  };
   std::string problem;
   image->tiers().for_each([&](const meta::TierKey& key, const meta::TierRef& state) {
     if (!problem.empty()) return;
@@ -169,8 +148,7 @@ std::string tier_problem(const SimObjectStore& store, const std::vector<std::uni
       if (problem.empty() && replica != nullptr)
         problem = difference(*node, **replica, *state, records.batches);
     }
-    if (problem.empty() && root && !may_wait(collector_of(*image, key)))
-      problem = garbage_in(store, *root, key);
+    if (problem.empty() && root) problem = garbage_in(store, *root, *image, key);
     if (!problem.empty())
       problem =
           fmt::format("the objects of {}-{}: {}", topic != nullptr ? topic->name : key.topic_id.to_string(),

@@ -18,7 +18,7 @@ from lib.protocol import users
 from lib.protocol.messages import found
 
 FEATURE = "millrace.version"
-PREVIOUS_LEVEL, LEVEL = 2, 2  # the highest of the previous release, and of this revision
+PREVIOUS_LEVEL, LEVEL = 2, 3  # the highest of the previous release, and of this revision
 CONTROLLER_ONLY = 4
 CALM_SECONDS = 3  # of load on each mixture of releases
 

@@ -28,6 +28,8 @@ FAST = [
     "offsets.topic.num.partitions=1",
     "transaction.state.log.num.partitions=1",
 ]
+COLLECTION_S = 3.5  # with FAST, a pass of the collector begins and ends within this time
+OTHER_COPY = "another copy of this cluster has used its folder"
 METADATA_LOG = "__cluster_metadata-0"
 ON_REQUEST = "backup.interval.ms=3600000"  # after the first restore point
 TIERED = {"remote.storage.enable": "true", "local.retention.ms": "100", "retention.ms": "-1", "segment.bytes": "1048576"}
@@ -124,9 +126,10 @@ def read(servers, topic, partition=0, start=0, isolation="read_committed"):
 
 
 class TieredBroker(Broker):
-    def __init__(self, folder, *settings, name="broker"):
+    def __init__(self, folder, *settings, name="broker", is_fast=True):
         self.store = folder / "store"
-        super().__init__(folder, name, settings=[*in_folder(self.store), *settings])
+        url, *fast = in_folder(self.store)
+        super().__init__(folder, name, settings=[url, *(fast if is_fast else []), *settings])
         self.servers = f"127.0.0.1:{self.port}"
 
     def objects(self, kind="*"):
@@ -154,6 +157,12 @@ class TieredBroker(Broker):
         subprocess.run([BINARY, "disk", "accept-backup", self.directory, "--yes"], capture_output=True, check=True)
         self.start()
 
+    def take_over(self):
+        return self.rows("backup", "take-over", "--yes")
+
+    def await_other_copy(self):
+        eventually(lambda: OTHER_COPY in self.get("/health")[1], 60, 0.1)
+
     def tool(self, *words):
         return subprocess.run([BINARY, *words, "-b", self.servers], capture_output=True, text=True, stdin=subprocess.DEVNULL)
 
@@ -168,3 +177,30 @@ class TieredBroker(Broker):
             partitions = [{"PartitionIndex": 0, "Offset": before}]
             answer = ask(c, "DeleteRecords", 2, TimeoutMs=5000, Topics=[{"Name": topic, "Partitions": partitions}])
         assert not any(errors(answer)) and list(found(answer, "LowWatermark")) == [before]
+
+
+@contextlib.contextmanager
+def with_defaults(folder, *settings, name="broker", **topics):
+    """A broker that has made its first restore point."""
+    with TieredBroker(folder, *settings, name=name, is_fast=False) as broker:
+        broker.start()
+        eventually(lambda: "backup.interval.ms=-1" in settings or broker.rows("backup", "list"), 30, 0.1)
+        with broker.connect() as c:
+            for topic, configs in topics.items():
+                assert c.create_topic(topic, configs=configs) == 0
+        yield broker
+
+
+def cluster_id(broker):
+    with broker.connect() as c:
+        return ask(c, "Metadata", 12, Topics=[])["ClusterId"]
+
+
+def open_transaction(broker, name, *values, topic="t"):
+    producer = Producer({"bootstrap.servers": broker.servers, "transactional.id": name})
+    producer.init_transactions()
+    producer.begin_transaction()
+    for value in values:
+        producer.produce(topic, value)
+    producer.flush()
+    return producer

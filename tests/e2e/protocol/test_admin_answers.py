@@ -186,7 +186,7 @@ def test_features(c):
             "share.version": 1,
             "streams.version": 1,
             "transaction.version": 2,
-            "millrace.version": 2,
+            "millrace.version": 3,
         }
     ), "in force is what is served"
     older = features(c, 3)[0]

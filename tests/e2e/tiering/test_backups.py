@@ -17,6 +17,7 @@ from lib.protocol import authorization_rows as rights
 from lib.protocol import users
 from lib.protocol.messages import ask, found, receive, send
 from lib.tiering import (
+    COLLECTION_S,
     EARLIEST,
     EARLIEST_LOCAL,
     IN_BOTH_TIERS,
@@ -27,9 +28,11 @@ from lib.tiering import (
     TieredBroker,
     assert_retention_waits,
     await_local_start,
+    cluster_id,
     expire_locally,
     hanging,
     offset,
+    open_transaction,
     read,
     replaced_by_a_pipe,
     write,
@@ -58,26 +61,11 @@ def backed_up_on_a_small_disk(folder, **topics):
     return backed_up(folder, "log.dirs.free.bytes.min=0", **topics)
 
 
-def cluster_id(broker):
-    with broker.connect() as c:
-        return ask(c, "Metadata", 12, Topics=[])["ClusterId"]
-
-
-def open_transaction(broker, name, *values):
-    producer = Producer({"bootstrap.servers": broker.servers, "transactional.id": name})
-    producer.init_transactions()
-    producer.begin_transaction()
-    for value in values:
-        producer.produce("t", value)
-    producer.flush()
-    return producer
-
-
 def collect_garbage(broker):
     """The collector judges by the oldest restore point, so this needs backup.retention.ms=0."""
     for _ in range(2):
         broker.rows("backup", "now")
-        time.sleep(1.5)
+    time.sleep(COLLECTION_S)
 
 
 def test_a_deleted_topic_comes_back(folder):
@@ -90,7 +78,7 @@ def test_a_deleted_topic_comes_back(folder):
         assert "already exists" in broker.tool("topic", "restore", "t").stderr
         assert broker.tool("topic", "delete", "t", "--yes").returncode == 0
         broker.rows("backup", "now")
-        time.sleep(1.5)  # for the collector
+        time.sleep(COLLECTION_S)
         broker.rows("topic", "restore", "t")
         broker.rows("topic", "restore", "t", "--as", "earlier", "--at", first["time"])
         assert read(broker.servers, "t", start=3) == values[3:] and offset(broker, "t", EARLIEST) == 3
@@ -99,24 +87,24 @@ def test_a_deleted_topic_comes_back(folder):
 
 
 @pytest.mark.tiering
-def test_points_that_restored_disks_do_not_know_stay_for_the_whole_retention(folder):
-    with backed_up(folder, "backup.retention.ms=20000", t={}) as broker:
+def test_points_that_restored_disks_do_not_know_stay_until_the_take_over(folder):
+    with backed_up(folder, "backup.retention.ms=0", t={}) as broker:
         write(broker.servers, "t", 10)
         broker.rows("backup", "now")
-        known = set(broker.store.glob("*/points/*.point"))
+        shared = set(broker.objects("piece"))
         broker.copy_disks("older")
-        time.sleep(12)
         for _ in range(2):  # a single upload might be one that was not committed
             write(broker.servers, "t", 10)
             broker.rows("backup", "now")
         point = max(broker.store.glob("*/points/*.point"))
         needed = {point, *broker.objects("piece"), broker.objects("manifest")[-1]}
         broker.restore_disks("older")
-        broker.rows("backup", "now")
-        eventually(lambda: not any(point.exists() for point in known), 30, 0.1)
-        time.sleep(2)  # for the removals of that expiry, and for the collector
+        broker.await_other_copy()
+        collect_garbage(broker)
         assert [path for path in needed if not path.exists()] == []
-        eventually(lambda: not any(path.exists() for path in needed - {point}), 30, 0.1)
+        broker.take_over()
+        broker.rows("backup", "now")
+        assert_becomes(lambda: {path for path in needed if path.exists()}, shared, "the objects", 30)
 
 
 @pytest.mark.tiering
@@ -131,25 +119,6 @@ def test_the_lost_manifest_of_an_idle_topic_fails_backups_on_request_and_branche
             broker.restart()
         assert ".manifest of t-0 cannot be read" in broker.tool("topic", "branch", "t", "b").stderr
         assert "it may lack records, because the manifest" in broker.tool("backup", "now").stderr
-
-
-@pytest.mark.tiering
-def test_a_chain_of_restores_that_keeps_all_points_is_reported(folder):
-    with backed_up(folder, t={}) as broker:
-        write(broker.servers, "t", 1)
-        times = [broker.rows("backup", "now")[0]["time"]]
-
-        def restore_from_the_point_before_the_last():
-            times.append(broker.rows("backup", "now")[0]["time"])
-            broker.rows("topic", "restore", "t", "--as", f"copy{len(times)}", "--at", times[-2])
-            return "restored from older points again and again" in broker.get("/health")[1]
-
-        restore_from_the_point_before_the_last()
-        assert broker.tool("config", "set", "--broker-default", "backup.retention.ms=4000").returncode == 0
-        eventually(restore_from_the_point_before_the_last, 60, 0.5)
-        broker.rows("backup", "now")
-        assert_becomes(lambda: len(list(broker.store.glob("*/points/*"))), 1, "the points after the last restore")
-        eventually(lambda: "tiering_failing" not in broker.get("/health")[1])
 
 
 def test_a_cluster_without_topics_is_not_restored(folder):
@@ -170,9 +139,8 @@ def test_a_restored_topic_outlives_its_point(folder):
         broker.rows("backup", "now")  # lacks the topic, and expires 3 s later than the first point
         broker.rows("topic", "restore", "t")
         assert broker.tool("config", "set", "--broker-default", "backup.retention.ms=2000").returncode == 0
-        for _ in range(3):
-            broker.rows("backup", "now")
-            time.sleep(0.7)
+        time.sleep(2)
+        collect_garbage(broker)
         broker.restart()
         assert read(broker.servers, "t") == values
 
@@ -227,9 +195,7 @@ def test_a_branch_forgets_the_producers_and_outlives_its_source(folder, configs)
 
         for topic in "t", "b":
             assert broker.tool("topic", "delete", topic, "--yes").returncode == 0
-        for _ in range(3):
-            folders()
-            time.sleep(0.6)
+        collect_garbage(broker)
         broker.restart()
         assert read(broker.servers, "grandchild") == [b"0", b"1", b"2"] * 2 and read(broker.servers, "short") == [b"0", b"1"]
         for topic in "grandchild", "short":
@@ -370,7 +336,7 @@ def test_a_drill_does_not_touch_the_living_cluster_and_becomes_independent(folde
             added = write(drill.servers, "t", 3)
             eventually(lambda: not any(row["borrowing_partitions"] for row in drill.rows("tier", "status")), 30, 0.2)
             drill.rows("backup", "now")
-            time.sleep(1.5)  # for the collector
+            time.sleep(COLLECTION_S)
             assert {path: path.stat().st_mtime_ns for path in old_folder.rglob("*.piece")} == before
             assert read(living.servers, "t") == values
 
@@ -700,7 +666,6 @@ def test_a_leader_that_is_behind_the_store_keeps_its_records(folder, is_readable
 
 @pytest.mark.tiering
 def test_restore_points_that_overtake_each_other_leave_no_object_behind(folder):
-    """The collectors would take it for a point of another history, and wait for its expiry."""
     with backed_up(folder, t={}) as broker, concurrent.futures.ThreadPoolExecutor() as pool:
         for _ in range(30):
             list(pool.map(lambda _: broker.rows("backup", "now"), range(3)))
@@ -833,8 +798,10 @@ def test_a_backup_is_uploaded_again_after_a_second_restore_of_the_disks(folder):
         broker.restore_disks("older")
         assert broker.tool("config", "set", "--broker-default", "backup.retention.ms=1000").returncode == 0
         write_points(2)
-        eventually(lambda: not doomed.exists())
+        broker.take_over()
+        eventually(lambda: not doomed.exists(), 30)
         broker.restore_disks("newer")
+        broker.take_over()
         values += write_points(1)
         broker.rows("backup", "verify")
         broker.rows("topic", "restore", "t", "--as", "restored")
@@ -891,7 +858,7 @@ def test_disks_from_before_a_topic_was_tiered_do_not_harm_a_newer_copy(folder):
         collect_garbage(broker)
         configure(broker, TIERED)
         collect_garbage(broker)
-        assert "have lost the offsets 3 to 5" in broker.log()
+        broker.await_other_copy()
         broker.restore_disks("newer")
         assert read(broker.servers, "t") == values
 
@@ -914,7 +881,7 @@ def test_tiered_records_before_a_gap_are_kept(folder, is_backed_up):
         broker.fill(1, 6)
         broker.fill(1, 7)
         collect_garbage(broker)
-        assert only_copy.exists() and "cannot continue. It begins at offset 4" in broker.log()
+        assert only_copy.exists()
 
 
 @pytest.mark.tiering

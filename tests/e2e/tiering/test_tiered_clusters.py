@@ -23,12 +23,14 @@ from lib.protocol.messages import ask
 from lib.services import Service
 from lib.targets.object_stores import Garage, MinIO, SeaweedFS
 from lib.tiering import (
+    COLLECTION_S,
     EARLIEST,
     EARLIEST_LOCAL,
     IN_BOTH_TIERS,
     LATEST,
     LATEST_TIERED,
     ON_REQUEST,
+    OTHER_COPY,
     TIERED,
     assert_retention_waits,
     await_local_start,
@@ -148,13 +150,13 @@ def test_a_listing_of_several_pages_is_collected(folder, server):
         with broker.connect() as c:
             assert c.create_topic("t", configs=TIERED) == 0 == c.produce("t", batch([b"a"]))[0]
             await_local_start(broker, "t", 1)
-            prefix = max(bucket.names()).rsplit("/", 1)[0]
+            prefix = next(name for name in bucket.names() if name.endswith(".piece")).rsplit("/", 1)[0]
             for n in range(1100):
                 bucket.call("PUT", f"{prefix}/{2:012x}-00000000-{n:016x}.piece")
             bucket.call("PUT", f"{prefix}/notes.txt")
             assert c.produce("t", batch([b"b"]))[0] == 0
             kinds = ["manifest", "piece", "piece", "txt"]
-            assert_becomes(lambda: sorted(name.split(".")[1] for name in bucket.names() if "." in name), kinds, "the objects")
+            assert_becomes(lambda: sorted(name.split(".")[1] for name in bucket.names() if "/t/" in name), kinds, "the objects")
 
 
 @pytest.mark.clients("object-stores")
@@ -272,8 +274,8 @@ def test_an_only_voter_that_outlives_a_forced_recovery_deletes_nothing_of_the_ne
         assert_becomes(lambda: offset(old, "t", LATEST_TIERED), 19, "the end of its upload")
         set_configs(old, {"retention.ms": "3000"})
         assert_becomes(lambda: offset(old, "t", EARLIEST), 20, "the start of its log")
-        time.sleep(3)  # several passes of its collector
-        assert "after a forced recovery that these metadata do not know" in old.log()
+        time.sleep(2 * COLLECTION_S)
+        assert OTHER_COPY in old.get("/health")[1]
         old.kill()
         assert all(piece.exists() for piece in objects)
         assert read(servers, "t") == values

@@ -12,6 +12,7 @@ from lib.harness import assert_becomes, batch, eventually
 from lib.protocol.messages import ask
 from lib.protocol.share_member import GROUP, Member
 from lib.tiering import (
+    COLLECTION_S,
     EARLIEST,
     EARLIEST_LOCAL,
     EARLIEST_PENDING,
@@ -225,9 +226,9 @@ def test_a_restored_broker_finds_its_tier_and_spares_newer_objects(tiered):
     backup.rename(tiered.directory)
     tiered.start()
     values += tiered.fill(7, 12) + tiered.fill(1, 13)
-    time.sleep(2)  # for the collector
+    time.sleep(COLLECTION_S)
     assert read(tiered.servers, "t") == values and all(path.exists() for path in newer)
-    assert "have lost the offsets 5 to 9" in tiered.log()
+    tiered.await_other_copy()
 
 
 @pytest.mark.tiering
@@ -252,19 +253,17 @@ def test_a_newer_copy_of_the_disks_is_restored_after_an_older_one(tiered, manife
     if between == "emptied":
         tiered.delete_records(11)
         tiered.fill(1, end + 1)
-        eventually(lambda: not shared.exists())
+        tiered.take_over()
+        eventually(lambda: not shared.exists(), 30)
     others = tiered.objects("piece")[-1]
 
     tiered.restore_disks("newer")
-    later = tiered.fill(1, 11)
     if between == "emptied":
-        # The object that both histories shared is gone. The others are known only from the manifest of the newer copy.
-        start = 3 if manifest == "kept" else 10
-        assert read(tiered.servers, "t", start=start) == values[start:] + later
-    else:
-        assert read(tiered.servers, "t") == values + later
-        assert "another copy of the disks was restored" in tiered.log()
-    time.sleep(1.5)  # for the collector
+        eventually(lambda: "has taken over" in tiered.get("/health")[1], 30)
+        return
+    later = tiered.fill(1, 11)
+    assert read(tiered.servers, "t") == values + later
+    time.sleep(COLLECTION_S)
     assert others.exists()
 
 
@@ -292,7 +291,7 @@ def test_a_history_is_not_recognised_by_its_last_batch_alone(tiered, uploads):
     manifest.write_bytes(content)  # as if a restore point had kept it
     tiered.restore_disks("older")
     load([b"corrected", b"same", b"same"])
-    time.sleep(1.5)  # for the collector
+    time.sleep(COLLECTION_S)
     tiered.restore_disks("newer")
     assert tiered.fill(1, uploads + 2) == read(tiered.servers, "t", start=uploads + 1)
     assert read(tiered.servers, "t")[:-1] == [b"first", *values]

@@ -4,8 +4,6 @@
 // usage: millrace-mirror-sim [--seeds A..B] [--listed FILE] [--jobs N] [--first] [--verbose]      as millrace-sim
 #include <fmt/format.h>
 
-#include <atomic>
-
 #include "../seed_program.h"
 #include "client/admin/configs.h"
 #include "client/admin/group_description.h"
@@ -405,46 +403,11 @@ class MirrorRun {
   int64_t start_ = 0;            // of plain-0 in the source
 };
 
-int run_seeds(int argc, char** argv) {
-  Seeds seeds;
-  unsigned jobs = std::thread::hardware_concurrency();
-  bool verbose = false, ends_at_first = false;
-  for (int i = 1; i < argc; ++i) {
-    const std::string_view option = argv[i];
-    if (option == "--seeds") {
-      std::tie(seeds.first, seeds.last) = to_seeds(value_after(argc, argv, i));
-    } else if (option == "--listed") {
-      seeds.listed = read_seed_list(value_after(argc, argv, i), "mirror");
-    } else if (option == "--jobs") {
-      jobs = static_cast<unsigned>(to_number(value_after(argc, argv, i)));
-    } else if (option == "--verbose" || option == "--first") {
-      (option == "--first" ? ends_at_first : verbose) = true;
-    } else {
-      fmt::print(stderr, "unknown option {}\n", option);
-      return 2;
-    }
-  }
-  std::setvbuf(stdout, nullptr, _IOLBF, 0);
-  name_seed_on_abort(std::string(argv[0]) + " --verbose --seeds");
-  std::atomic<uint64_t> next = 0, passed = 0, failed = 0;
-  on_threads(jobs, [&] {
-    for (uint64_t n = next++; seeds.holds(n) && !(ends_at_first && failed > 0); n = next++) {
-      try {
-        MirrorRun(current_seed = seeds.at(n), verbose).run();
-        ++passed;
-      } catch (const std::runtime_error& violation) {
-        print_failure(current_seed, violation.what());
-        ++failed;
-      }
-    }
-  });
-  fmt::print("{} passed, {} failed\n", passed.load(), failed.load());
-  return failed == 0 ? 0 : 1;
-}
-
 }  // namespace
 }  // namespace millrace::sim
 
 int main(int argc, char** argv) {
-  return millrace::sim::run_seeds(argc, argv);
+  return millrace::sim::run_scenarios(argc, argv, "mirror", [](uint64_t seed, bool verbose) {
+    millrace::sim::MirrorRun(seed, verbose).run();
+  });
 }

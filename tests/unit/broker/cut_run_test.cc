@@ -24,10 +24,10 @@ struct CutRig : test_rig::BrokerRig {
                              context.controller(),
                              peers,
                              [this](const tier::CutMessage& request) { return answer_as_leader(request); },
-                             [this](const control::CommitPoints&, const BackupContext::CommitDone& done) {
-                               records.insert(records.end(), unseen.begin(), unseen.end());
+                             [this](const control::CommitPoints&) {
+                               records.append_range(std::exchange(unseen, {}));
                                views.publish(view());
-                               done(control::CommitPointsReply{});
+                               return tier::Callback<>([](const tier::Done<void>& done) { done({}); });
                              }};
 
   CutRig() {
@@ -40,7 +40,8 @@ struct CutRig : test_rig::BrokerRig {
   tier::CutMessage answer_as_leader(const tier::CutMessage& request) const {
     tier::CutMessage reply{request.step};
     if (request.step == tier::CutMessage::Step::reconcile && !is_reconciled) return reply;
-    const Uuid& asked_for = request.topics.empty() ? transactions : topic;
+    if (request.step == tier::CutMessage::Step::upload) return reply;
+    const Uuid& asked_for = request.step == tier::CutMessage::Step::hold ? transactions : topic;
     reply.positions[{asked_for, PartitionId(0)}].cut.leader_epoch = LeaderEpoch(1);
     return reply;
   }
@@ -48,8 +49,8 @@ struct CutRig : test_rig::BrokerRig {
   std::string failure_of_cut() {
     std::optional<std::string> failure;
     loop.in_tick([&] {
-      make_cut(backup, {}, clock.now().mono_ms + 1'000,
-               [&](const Result<ClusterCut>& cut) { failure = cut ? "" : cut.error().message; });
+      tier::spawn(make_cut(backup, {{}, clock.now().mono_ms + 1'000}),
+                  [&](const Result<ClusterCut>& cut) { failure = cut ? "" : cut.error().message; });
     });
     loop.advance(2'000);
     REQUIRE(failure);
@@ -93,6 +94,30 @@ TEST_CASE("cut: it does not count if it lacks a new topic or partition", "[backu
     rig.unseen = {meta::PartitionRecord{rig.topic, PartitionId(1), led}};
     CHECK(rig.failure_of_cut() == "partitions of orders were created during the cut");
   }
+}
+
+TEST_CASE("cut: a state counts when it has the records of the cut, from the cut's start on", "[backup]") {
+  CutRig rig;
+  const tier::CutPosition position{Offset(4), {Offset(8), Offset(10), LeaderEpoch(1), LeaderEpoch(1)}};
+  const auto verdict = [&](int64_t start, int64_t end, int64_t compacted_end, const char* manifest = "m") {
+    meta::Image image = rig.views.image();
+    const meta::TierState state{.manifest = {manifest},
+                                .start = Offset(start),
+                                .end = Offset(end),
+                                .epochs = {{LeaderEpoch(1), Offset(0)}},
+                                .compacted_end = Offset(compacted_end)};
+    REQUIRE(image.apply(meta::TierRecord{rig.topic, PartitionId(0), state}).ok());
+    const auto taken = state_at_cut(image, {rig.topic, PartitionId(0)}, position);
+    return !taken    ? "never"
+           : !*taken ? "later"
+                     : fmt::format("{} to {}", (*taken)->start.v, (*taken)->cut->end.v);
+  };
+  CHECK(verdict(0, 9, 0) == "later");
+  CHECK(verdict(0, 12, 8) == "4 to 10");
+  CHECK(verdict(0, 12, 9) == "never");
+  CHECK(verdict(12, 9, 0) == "later");
+  CHECK(verdict(12, 12, 0) == "4 to 10");
+  CHECK(verdict(12, 12, 0, "") == "never");
 }
 
 }  // namespace

@@ -65,6 +65,36 @@ TEST_CASE("backup: the point of a restored topic outlives the points that do not
   CHECK(c.image().points().size() == 1);
 }
 
+TEST_CASE("backup: the loan of a restored topic lasts as long as a point does not know that topic") {
+  BackedUpCluster c;
+  c.append({meta::FeatureLevelRecord{std::string(meta::kFormatFeature), meta::kFormatTimelines}}, true);
+  const auto loans = [&](int64_t number) { return c.image().points().find(number)->loans.size(); };
+  for (const int64_t number : {1, 2})
+    REQUIRE((c.point(number, "") == ErrorCode::none && c.point(number, "object") == ErrorCode::none));
+  REQUIRE((c.point(3, "") == ErrorCode::none && c.branch(1) == ErrorCode::none));
+  CHECK(c.run(CommitPoints{{{1}}}).outcome.ok());
+  SECTION("the newest point is finished") {
+    REQUIRE(c.point(3, "object") == ErrorCode::none);
+    CHECK((loans(2) == 0 && loans(3) == 1));
+    CHECK(*meta::decode_snapshot(meta::encode_snapshot(c.image()))->points().find(3) ==
+          *c.image().points().find(3));
+  }
+  SECTION("it is given up") {
+    REQUIRE(c.point(4, "") == ErrorCode::none);
+    CHECK((loans(2) == 1 && loans(4) == 0));
+  }
+}
+
+TEST_CASE("backup: one of several requests begins the next timeline") {
+  BackedUpCluster c;
+  c.append({meta::FeatureLevelRecord{std::string(meta::kFormatFeature), meta::kFormatTimelines}}, true);
+  REQUIRE(c.point(7, "") == ErrorCode::none);
+  for (const uint64_t id : {5U, 6U})
+    REQUIRE(c.run(CommitPoints{.timeline = meta::TimelineId(id)}).outcome.ok());
+  CHECK(c.image().timelines().ancestry == std::vector<meta::Timeline>{{meta::TimelineId(5), 7}});
+  CHECK(meta::decode_snapshot(meta::encode_snapshot(c.image()))->timelines() == c.image().timelines());
+}
+
 TEST_CASE("backup: a branch gets the current objects of its source, if they still reach its cut") {
   BackedUpCluster c;
   meta::TierState next{.end = Offset(20), .epochs = {{LeaderEpoch(0), Offset(0)}}};

@@ -73,7 +73,9 @@ std::vector<Record> one_of_each() {
                        Offset(12),
                        {Offset(14), Offset(13), {record_uuid(3)}},
                        Cut{Offset(15), Offset(16), LeaderEpoch(17), LeaderEpoch(18), 19, {ProducerId(20)}},
-                       {Offset(21), Offset(22), 23, 24}};
+                       {Offset(21), Offset(22), 23, 24},
+                       25,
+                       Offset(26)};
   return {NoOpRecord{},
           ClusterRecord{record_uuid(2), BrokerEpoch(3)},
           FeatureLevelRecord{"f", 3},
@@ -91,7 +93,8 @@ std::vector<Record> one_of_each() {
           ProducerIdsRecord{BrokerId(1), BrokerEpoch(5), ProducerId(1000)},
           TierRecord{record_uuid(1), PartitionId(2), tier},
           TierRecord{record_uuid(1), PartitionId(2)},
-          PointRecord{7, RestorePoint{8, {"p", 0, 9, 10}, 11}},
+          PointRecord{7, RestorePoint{8, {"p", 0, 9, 10}, 11, {Loan{{record_uuid(4)}, {{"n", 0, 12, 13}}}}}},
+          TimelinesRecord{{{{TimelineId(1), 2}, {TimelineId(3), 4}}, Term(5)}},
           PointRecord{7},
           MirrorRecord{"m", Mirror{1,
                                    "b",

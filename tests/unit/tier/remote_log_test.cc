@@ -17,7 +17,7 @@ struct Tier {
       : storage(store, clock, cache_bytes, nullptr) {
     uint64_t names = 0;
     const auto new_key = [&](std::string_view suffix) {
-      return object_key("p/", 1, LeaderEpoch(0), ++names, suffix);
+      return object_key("p/", 1, meta::kRootTimeline, ++names, suffix);
     };
     for (const int64_t timestamp : timestamps) {
       record::BatchBuilder builder;

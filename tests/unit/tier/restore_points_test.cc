@@ -56,15 +56,14 @@ TEST_CASE("expiry: the source of a restored topic waits for the points before th
   CHECK(expired_among(points, {35, 35}) == Numbers{1, 2, 3});
 }
 
-TEST_CASE("expiry: a chain of restores is reported when it has kept a point for too long", "[backup]") {
-  const RestorePoints chain{
-      {1, finished_at(10, 2)}, {2, finished_at(20, 3)}, {3, finished_at(90)}, {4, finished_at(95)}};
-  CHECK_FALSE(is_held_by_restores(chain, 60, 20));
-  CHECK(is_held_by_restores(chain, 100, 20));
-  // These have another reason, such as that no new point can be made.
-  CHECK_FALSE(is_held_by_restores({{1, finished_at(10, 2)}, {2, finished_at(20)}}, 100, 20));
-  CHECK_FALSE(
-      is_held_by_restores({{1, finished_at(10)}, {2, finished_at(20)}, {3, finished_at(30)}}, 100, 20));
+TEST_CASE("expiry: the object of a forgotten point stays while a restore would take it", "[backup]") {
+  meta::Image image = image_with({finished_at(10), begun_at(20), begun_at(30)});
+  REQUIRE(image.apply(meta::PointRecord{2}).ok());
+  CHECK_FALSE(is_given_up(image, 1));
+  CHECK_FALSE(is_given_up(image, 2));
+  REQUIRE(image.apply(meta::PointRecord{3, finished_at(30)}).ok());
+  CHECK(is_given_up(image, 2));
+  CHECK_FALSE(is_given_up(image, 4));
 }
 
 }  // namespace

@@ -1,0 +1,157 @@
+#include "broker/tiering/timeline_keeper.h"
+
+#include <fmt/format.h>
+
+#include "broker/request/view_publisher.h"
+#include "broker/tiering/store_peers.h"
+#include "broker/tiering/tier_commit.h"
+#include "tier/remote_log.h"
+
+namespace millrace::broker {
+namespace {
+
+constexpr int64_t kGraceMsMin = 2'000;
+constexpr int64_t kGraceMsMax = 600'000;
+constexpr int64_t kLookMsMax = 5'000;
+constexpr int64_t kOthersLookLessOften = 6;  // than the first live broker, because one answer is enough
+
+constexpr std::string_view kRetiredProblem =
+    "another copy of this cluster has taken over its folder in the object store, so this one writes and "
+    "deletes "
+    "nothing there. Stop this copy, or give it a copy of the store. If this one is the original, stop the "
+    "other, and run `millrace backup take-over` here";
+
+}  // namespace
+
+tier::Store TimelineKeeper::store() const {
+  return {*env_.control_loop, env_.remote->store};
+}
+
+int64_t TimelineKeeper::grace_ms() const {
+  const int64_t interval_ms = config_.setting_int(views_.image(), "remote.log.collect.ms");
+  return interval_ms < 0 ? kGraceMsMax : std::clamp(interval_ms, kGraceMsMin, kGraceMsMax);
+}
+
+// A copy of the disks elects a controller before it does anything else.
+bool TimelineKeeper::needs_new() const {
+  const meta::Timelines& timelines = views_.image().timelines();
+  return wants_new_ || timelines.ancestry.empty() || timelines.term != views_.image().applied_term();
+}
+
+void TimelineKeeper::step() {
+  if (is_keeping_ || views_.image().format_level() < meta::kFormatTimelines) return;
+  is_keeping_ = true;
+  tier::spawn(keep(), [this](const Status& kept) {
+    kept_ = kept;
+    is_keeping_ = false;
+  });
+}
+
+tier::Task<> TimelineKeeper::keep() {
+  const int64_t look_ms = std::min(grace_ms() / 4, kLookMsMax) *
+                          (peers_.is_first_of_live(views_.image()) ? 1 : kOthersLookLessOften);
+  if (looked_ms_ && env_.clock->now().mono_ms - *looked_ms_ >= look_ms) {
+    CO_TRY_ASSIGN(const tier::Ownership found, co_await look());
+    if (!found.is_claimed) claimed_.reset();  // as after the loss of the store
+    std::vector<std::string> keys;
+    for (const meta::TimelineId id : found.outdated)
+      keys.push_back(tier::timeline_key(views_.image().cluster_id(), id, tier::kClaimSuffix));
+    // The next listing shows what is left, and StorePeers reports a store that refuses deletions.
+    if (!keys.empty() && peers_.is_first_of_live(views_.image()) &&
+        config_.setting_int(views_.image(), "remote.log.collect.ms") >= 0)
+      tier::remove_objects(store(), std::move(keys)).spawn();
+  }
+  CO_TRY(co_await claim());
+  if (has_seen_points_) co_return {};
+  CO_TRY_ASSIGN(tier::StoredPoints points, co_await tier::list_points(store(), views_.image().cluster_id()));
+  CO_TRY(co_await look(std::move(points)));
+  has_seen_points_ = true;
+  co_return {};
+}
+
+Result<meta::TimelineId> TimelineKeeper::for_writing() const {
+  if (views_.image().format_level() < meta::kFormatTimelines) return meta::kRootTimeline;
+  if (ownership_.is_retired) return Error(ErrorCode::policy_violation, std::string(kRetiredProblem));
+  if (claimed_) return *claimed_;
+  TRY(kept_);
+  return Error(ErrorCode::timed_out, "the cluster has not claimed its folder in the object store yet");
+}
+
+tier::Task<meta::TimelineId> TimelineKeeper::claim() {
+  if (views_.image().format_level() < meta::kFormatTimelines) co_return meta::kRootTimeline;
+  // A new claim of a retired copy would stop the deletions of the other one again.
+  if (!looked_ms_) CO_TRY(co_await look());
+  if (ownership_.is_retired) co_return for_writing();
+  if (needs_new()) {
+    const control::CommitPoints request{.timeline = meta::TimelineId(env_.random->next_u64() | 1),
+                                        .parent = views_.image().timelines().current()};
+    CO_TRY(co_await commit_points(controller_, views_, request));
+    wants_new_ = false;
+    if (needs_new()) co_return Error(ErrorCode::not_controller, "the controller has just changed");
+  }
+  const meta::TimelineId current = views_.image().timelines().current();
+  if (claimed_ != current) {
+    CO_TRY(co_await tier::store_claim(store(), views_.image().cluster_id(),
+                                      views_.image().timelines().ancestry));
+    claimed_ = current;
+  }
+  co_return current;
+}
+
+tier::Task<tier::Ownership> TimelineKeeper::look(tier::StoredPoints points) {
+  const Uuid cluster = views_.image().cluster_id();
+  CO_TRY_ASSIGN(tier::Claims claims, co_await tier::list_claims(store(), cluster));
+  for (const tier::StoredPoint& point : points) {
+    const meta::Timelines& own = views_.image().timelines();
+    if (!own.contains(point.name.timeline) || tier::is_point_of(own.ancestry, point.name)) continue;
+    const tier::Ancestry continuation{{tier::continuation_of(point.name.timeline)}};
+    if (claims.sizes.try_emplace(continuation[0].id).second)
+      CO_TRY(co_await tier::store_claim(store(), cluster, continuation));
+  }
+  // Another broker may have claimed a timeline that this one's metadata do not show yet.
+  if (!std::ranges::includes(ownership_.foreign,
+                             tier::ownership_of(views_.image().timelines(), claims).foreign))
+    CO_TRY(co_await commit_points(controller_, views_, {}));
+  const tier::Ownership found = tier::ownership_of(views_.image().timelines(), claims);
+  // The other copy may share all our timelines, so only a new one shows it that we are alive. Its own answer needs none.
+  const auto was_known = [this](meta::TimelineId id) { return ownership_.foreign.contains(id); };
+  if (!found.foreign.empty() && std::ranges::none_of(found.foreign, was_known)) wants_new_ = true;
+  ownership_ = found;
+  looked_ms_ = env_.clock->now().mono_ms;
+  co_return found;
+}
+
+tier::Task<std::set<meta::TimelineId>> TimelineKeeper::take_over() {
+  CO_TRY(meta::check_format_level(views_.image().format_level(), meta::kFormatTimelines));
+  const Uuid cluster = views_.image().cluster_id();
+  CO_TRY_ASSIGN(tier::StoredPoints points, co_await tier::list_points(store(), cluster));
+  CO_TRY_ASSIGN(const tier::Ownership found, co_await look(std::move(points)));
+  for (const meta::TimelineId id : found.foreign) {
+    CO_TRY(
+        co_await store().put(tier::timeline_key(cluster, id, tier::kRetiredSuffix),
+                             Payload(to_bytes("Another copy of this Millrace cluster has taken over.\n"))));
+  }
+  CO_TRY_ASSIGN(const tier::Claims claims, co_await tier::list_claims(store(), cluster));
+  std::vector<std::string> keys;
+  for (const meta::TimelineId id : claims.retired) {
+    if (views_.image().timelines().contains(id))
+      keys.push_back(tier::timeline_key(cluster, id, tier::kRetiredSuffix));
+  }
+  CO_TRY(co_await tier::remove_objects(store(), std::move(keys)));
+  CO_TRY(co_await look());
+  co_return found.foreign;
+}
+
+std::string TimelineKeeper::problem() const {
+  if (ownership_.is_retired) return std::string(kRetiredProblem);
+  if (ownership_.foreign.empty()) return {};
+  return fmt::format(
+      "another copy of this cluster has used its folder in the object store (timeline {}), so no object is "
+      "deleted "
+      "and no restore point expires. If a copy of the disks is running, stop it or give it another "
+      "remote.log.storage.url. Then, or if these disks were restored, run `millrace backup take-over` on the "
+      "cluster that stays. That gives up the records and restore points that only the other copy has",
+      tier::timeline_text(*ownership_.foreign.begin()));
+}
+
+}  // namespace millrace::broker
