@@ -144,6 +144,10 @@ Candidate judge_candidate(const meta::TierState& own, const meta::TierState& lat
 
 Task<> reconcile(LeaderContext leader, LeaderPast past) {
   CO_TRY_ASSIGN(const std::vector<LaterManifest> later, co_await list_later(leader));
+  // Before there is a state: switching tiering on would raise its sequence, and so hide the first manifest.
+  if (!past.has_state && !leader.is_tiered &&
+      lacks_records({}, false, leader.local_start, past.was_recovered))
+    CO_TRY(co_await take_records_back(leader, later, 0));
   // Committing the same state also shows that this broker's copy of the metadata is not merely behind.
   if (!later.empty() || !past.has_state) CO_TRY(co_await leader.commit(leader.state));
   if (later.empty()) co_return {};

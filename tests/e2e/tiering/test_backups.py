@@ -809,7 +809,7 @@ def test_a_backup_is_uploaded_again_after_a_second_restore_of_the_disks(folder):
 
 
 def configure(broker, settings):
-    done = broker.tool("config", "set", "--topic", "t", *(f"{key}={value}" for key, value in settings.items()))
+    done = broker.tool("config", "set", "--topic", "t", "--yes", *(f"{key}={value}" for key, value in settings.items()))
     assert done.returncode == 0, done.stderr
 
 

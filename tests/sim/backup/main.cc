@@ -40,7 +40,8 @@ class BackupRun {
     }
     // The point must outlast later work, and a collection.
     for (int64_t left = dice_.between(0, 5); left > 0; --left) act(application);
-    if (dice_.percent(20) || has_faults) world_.pass(4'000);  // a faulty store lists new objects up to 3 s late
+    if (dice_.percent(20) || has_faults)
+      world_.pass(4'000);  // a faulty store lists new objects up to 3 s late
 
     wire::BackupRequest request;
     request.cluster = site.image()->cluster_id();
