@@ -42,6 +42,14 @@ Answer get_backups(const Call& call) {
                       {"problem", listed->error_message.value_or("")}});
 }
 
+Answer get_deleted_topics(const Call& call) {
+  TRY_ASSIGN(const wire::BackupResponse found, ask_and_explain(call, BackupAction::list_deleted, {}));
+  Json rows = Json::array();
+  for (const auto& [topic, point] : std::views::zip(found.topics, found.points))
+    rows.push_back({{"name", topic.name}, {"time_ms", point.time_ms}});
+  return json_answer(std::move(rows));
+}
+
 Json point_of(const wire::BackupResponse& response) {
   return {{"time_ms", response.points.empty() ? Json() : Json(response.points.front().time_ms)},
           {"warning", response.error_message.value_or("")}};
@@ -83,6 +91,7 @@ Answer copy_topic(const Call& call, BackupAction action) {
 
 void add_backup_routes(Routes& routes) {
   routes.add("GET", "/backups", "The times of the restore points, the newest first", get_backups);
+  routes.add("GET", "/backups/deleted", "The deleted topics that can be restored", get_deleted_topics);
   routes.add("POST", "/backups", "Make a restore point", make_point);
   routes.add("GET", "/topics/{name}/store", "The size of a topic in the object store", get_store_status);
   routes.add("POST", "/topics/{name}/branch", "Branch a topic",
