@@ -71,13 +71,16 @@ void StorePeers::remove_earlier(const std::string& prefix, const std::string& fo
     for (const auto& object : listing->objects) {
       if (object.key.starts_with(prefix) && object.key != own_key_) keys.push_back(object.key);
     }
-    tier::spawn(
-        tier::remove_objects({*env_.control_loop, store_}, std::move(keys)), [this](const Status& removed) {
-          failed_removals_ = removed ? 0 : std::min(failed_removals_ + 1, kFailedRemovalsUntilProblem);
-          if (removed) return;
-          removal_failure_ = removed.error().message;
-          if (failed_removals_ < kFailedRemovalsUntilProblem) steps_until_write_ = kStepsAfterFailedRemoval;
-        });
+    // One of them may be the new object of a copy of this broker, which its peers must still find.
+    env_.control_loop->call_after(kFindRequestMs, [this, keys]() mutable {
+      tier::spawn(
+          tier::remove_objects({*env_.control_loop, store_}, std::move(keys)), [this](const Status& removed) {
+            failed_removals_ = removed ? 0 : std::min(failed_removals_ + 1, kFailedRemovalsUntilProblem);
+            if (removed) return;
+            removal_failure_ = removed.error().message;
+            if (failed_removals_ < kFailedRemovalsUntilProblem) steps_until_write_ = kStepsAfterFailedRemoval;
+          });
+    });
   });
 }
 
