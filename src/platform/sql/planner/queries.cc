@@ -196,6 +196,15 @@ Result<TableLookup> plan_lookup(const ast::Query& query, const std::shared_ptr<c
         "TABLE {} AS SELECT * FROM {}. Add EMIT CHANGES if you intended to issue a push query.",
         table.name, quote_name("QUERYABLE_" + table.name), quote_name(table.name));
   }
+  // Its store has the open windows, and drops the closed ones.
+  if (keeper->plan->grouping && keeper->plan->grouping->emit_final) {
+    return refusal(
+        query.from.name.position,
+        "The `{}` table isn't queryable, because its EMIT FINAL writes the final windows only to its topic. "
+        "Query a copy, made with CREATE TABLE {} AS SELECT * FROM {}. Add EMIT CHANGES if you intended to "
+        "issue a push query.",
+        table.name, quote_name("QUERYABLE_" + table.name), quote_name(table.name));
+  }
   if (table.derived && (input.used[kRowPartitionSlot] || input.used[kRowOffsetSlot]))
     return refusal(query.position, "Pull queries on this table don't support ROWPARTITION and ROWOFFSET.");
 
