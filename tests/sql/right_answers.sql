@@ -149,3 +149,55 @@ INSERT INTO r (ROWTIME, k, b) VALUES (600, 'z', 5);
 --@restart
 INSERT INTO r (ROWTIME, k, b) VALUES (2000, 'x', 6);
 --@rows: [2,null], [3,null], [null,5]
+
+--@test: a row whose sum overflows stays in its group, so that its correction is right
+CREATE TABLE acc (id STRING PRIMARY KEY, g STRING, n BIGINT) WITH (KAFKA_TOPIC='acc', VALUE_FORMAT='JSON');
+CREATE TABLE tot AS SELECT g, COUNT(*) c, SUM(n) s FROM acc GROUP BY g;
+INSERT INTO acc VALUES ('a', 'x', 100);
+INSERT INTO acc VALUES ('b', 'x', 200);
+INSERT INTO acc VALUES ('c', 'x', 9223372036854775807);
+--@logged: does not fit BIGINT
+--@restart
+INSERT INTO acc VALUES ('c', 'x', 300);
+SELECT * FROM tot;
+--@rows: ["x",3,600]
+
+--@test: a table's sum can pass beyond BIGINT and return, also with HAVING
+CREATE TABLE acc (id STRING PRIMARY KEY, g STRING, n BIGINT) WITH (KAFKA_TOPIC='acc', VALUE_FORMAT='JSON');
+SELECT g, SUM(n) FROM acc GROUP BY g HAVING COUNT(*) > 0 EMIT CHANGES;
+INSERT INTO acc VALUES ('a', 'x', 9223372036854775807);
+--@rows: ["x",9223372036854775807]
+INSERT INTO acc VALUES ('b', 'x', 5);
+--@logged: does not fit BIGINT
+--@rows: -["x",null]
+INSERT INTO acc VALUES ('c', 'x', -10);
+--@rows: ["x",9223372036854775802]
+INSERT INTO acc VALUES ('a', 'x', -9223372036854775803);
+--@rows: ["x",-9223372036854775808]
+
+--@test: a skipped row of a table is not undone, and is no error again when it changes
+CREATE TABLE u (id STRING PRIMARY KEY, g STRING, n INT) WITH (KAFKA_TOPIC='u', VALUE_FORMAT='JSON');
+CREATE TABLE in_argument AS SELECT g, COUNT(*) c, SUM(10 / n) s FROM u GROUP BY g;
+CREATE TABLE in_where AS SELECT g, COUNT(*) c FROM u WHERE 10 / n > 0 GROUP BY g;
+CREATE TABLE in_key AS SELECT 10 / n AS k, COUNT(*) c FROM u GROUP BY 10 / n;
+INSERT INTO u VALUES ('a', 'x', 5);
+INSERT INTO u VALUES ('b', 'x', 0);
+INSERT INTO u VALUES ('c', 'x', 0);
+--@logged: division by zero
+--@restart
+INSERT INTO u VALUES ('b', 'x', 5);
+--@produce: u | c | null
+SELECT * FROM in_argument;
+--@rows: ["x",2,4]
+SELECT * FROM in_where;
+--@rows: ["x",2]
+SELECT * FROM in_key;
+--@rows: [2,2]
+
+--@test: a row that the state of its group cannot take is never skipped
+SET 'ksql.fail.on.processing.error'='false';
+CREATE TABLE u (id STRING PRIMARY KEY, g STRING, x DOUBLE) WITH (KAFKA_TOPIC='u', VALUE_FORMAT='JSON');
+CREATE TABLE tot AS SELECT g, SUM(x) s FROM u GROUP BY g;
+INSERT INTO u VALUES ('a', 'x', 1e308);
+INSERT INTO u VALUES ('b', 'x', 1e308);
+--@refused: cannot be skipped

@@ -5,6 +5,7 @@ import pathlib
 import re
 
 import pytest
+from confluent_kafka.admin import AdminClient, NewTopic
 
 from lib.harness import assert_becomes, eventually
 from lib.pipelines.connect import consume, produce
@@ -67,6 +68,38 @@ def test_a_bad_record_stops_its_query_until_it_is_skipped(node):
         node.sql.rows("SELECT n FROM e;")
     logged = str(values(node, "default_ksql_processing_log"))
     assert "field N" in logged and "secret" not in logged + message + node.log() + str(pulled.value), "no value is quoted"
+
+
+def test_a_skipped_overflow_leaves_the_group_of_a_table_right(node):
+    node.sql.run(
+        "CREATE TABLE e (k STRING PRIMARY KEY, g STRING, n BIGINT, x DOUBLE) WITH (KAFKA_TOPIC='e', VALUE_FORMAT='JSON', PARTITIONS=1);"
+    )
+    write(node, "e", *((key, {"g": "x", "n": n, "x": 1e308}) for key, n in (("a", 100), ("b", 200), ("c", 2**63 - 1))))
+    select = "AS SELECT g, COUNT(*) c, SUM(n) s FROM e GROUP BY g;"
+    query = start(node, f"CREATE TABLE stops {select}")
+    always = "SET 'ksql.fail.on.processing.error'='false';"
+    start(node, f"{always} CREATE TABLE skips {select}")
+    refusing = start(node, f"{always} CREATE TABLE doubles AS SELECT g, SUM(x) s FROM e GROUP BY g;")
+
+    skip(node, error_of(node, query, "RESUME"))
+    write(node, "e", ("c", {"g": "x", "n": 300}))
+    for topic in ("STOPS", "SKIPS"):
+        assert_becomes(lambda: values(node, topic)[-1:], [{"C": 3, "S": 600}], topic, PATIENCE)
+    assert "RESUME" not in error_of(node, refusing, "cannot be skipped")
+
+
+def test_a_change_that_is_too_large_for_its_group_is_not_skipped(node):
+    node.sql.run(
+        "CREATE TABLE e (k STRING PRIMARY KEY, g STRING, s STRING) WITH (KAFKA_TOPIC='e', VALUE_FORMAT='JSON', PARTITIONS=1);"
+    )
+    write(node, "e", *(("a", {"g": "x", "s": "s" * size}) for size in (600_000, 700_000)))
+    always = "SET 'ksql.fail.on.production.error'='false';"
+    # The query would create it with a limit of 64 MiB.
+    between = "_confluent-ksql-default_query_CTAS_T_0-Aggregate-repartition"
+    admin = AdminClient({"bootstrap.servers": node.bootstrap})
+    admin.create_topics([NewTopic(between, 1, config={"max.message.bytes": "1000000"})])[between].result()
+    query = start(node, f"{always} CREATE TABLE t AS SELECT g, SUM(LEN(s)) n FROM e GROUP BY g;")
+    error_of(node, query, "raise max.message.bytes")
 
 
 def test_a_moved_record_is_named_by_its_own_position(node):

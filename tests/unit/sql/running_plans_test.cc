@@ -145,4 +145,14 @@ TEST_CASE("plans: a query of the first version keeps its types and its state, al
   CHECK((replaced->narrow_types && !replaced->places_keys));
 }
 
+TEST_CASE("plans: a table's sum of the first version cannot skip an overflow") {
+  RunningPlan query(
+      {kPlanTable, std::string(kPlanResult) + "SELECT n > 0 AS g, SUM(n) FROM t GROUP BY n > 0;"}, {},
+      kFirstPlanVersion);
+  query.write("t", "a", "1500000000", 0);
+  const Status piped = query.driver->pipe({"t", to_bytes("b"), to_bytes("1500000000"), 0, {}, std::nullopt});
+  REQUIRE(!piped.ok());
+  CHECK(piped.error().message.contains("cannot be skipped"));
+}
+
 }  // namespace millrace::sql

@@ -1,4 +1,6 @@
 // The aggregates of GROUP BY. The state of a group is a record with the state of each of them.
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "platform/sql/execution/steps.h"
@@ -25,10 +27,40 @@ void set_position(RowContext& row, const streams::Record& in) {
   row.timestamp_ms = in.timestamp_ms;
 }
 
+/// The copy of one task.
+struct TaskGrouping : PlanGrouping {
+  bool of_table = false;
+  /// The state can have rows whose arguments fail, because ksqlDB and kFirstPlanVersion took these for NULL.
+  bool is_inherited = false;
+
+  bool arguments_fail(const streams::Record& in, streams::ProcessorContext& task) {
+    RowContext row(in.value.items(), task.arena());
+    return std::ranges::any_of(aggregates, [&](Aggregate& aggregate) {
+      (void)aggregate.arguments(row);
+      return row.failed();
+    });
+  }
+
+  /// For a row that could not be added or undone. A table's row must be undone if and only if it was added. Arguments
+  /// fail both times or never, so such a row can be skipped. A failure that depends on the state cannot.
+  [[gnu::cold, gnu::noinline]] void report(const Error& error, const streams::Record& in, bool adds,
+                                           streams::ProcessorContext& task) {
+    if (of_table && !arguments_fail(in, task)) {
+      return task.report(kAggregateStep, {ErrorCode::limit_exceeded,
+                                          fmt::format("{}. This record cannot be skipped, because its group "
+                                                      "would stay wrong. Drop the query's table "
+                                                      "with DELETE TOPIC, and create it again with a wider "
+                                                      "type or a WHERE that leaves such rows out",
+                                                      error.message)});
+    }
+    if (adds || is_inherited) task.report(kAggregateStep, error);
+  }
+};
+
 /// No lambda: GCC and clang share no place for the attribute of a mutable one.
 template <bool kAdds>
 struct AggregateStep {
-  std::shared_ptr<PlanGrouping> grouping;
+  std::shared_ptr<TaskGrouping> grouping;
 
   [[gnu::flatten]] Value operator()(const streams::Record& in, Value state, streams::ProcessorContext& task) {
     std::vector<Aggregate>& aggregates = grouping->aggregates;
@@ -39,7 +71,7 @@ struct AggregateStep {
       const Result<Value> updated =
           kAdds ? aggregates[i].add(state[i], row) : aggregates[i].undo(state[i], row);
       if (!updated) {
-        task.report(kAggregateStep, updated.error());
+        grouping->report(updated.error(), in, kAdds, task);
         return state;
       }
       next[i] = *updated;
@@ -50,7 +82,7 @@ struct AggregateStep {
 
 class GroupAccumulator final : public streams::Accumulator {
  public:
-  GroupAccumulator(std::shared_ptr<PlanGrouping> grouping, Value state)
+  GroupAccumulator(std::shared_ptr<TaskGrouping> grouping, Value state)
       : grouping_(std::move(grouping)), parts_(grouping_->aggregates.size()) {
     for (size_t i = 0; i < parts_.size(); ++i) {
       if (const Aggregate& aggregate = grouping_->aggregates[i]; aggregate.collects()) {
@@ -87,7 +119,7 @@ class GroupAccumulator final : public streams::Accumulator {
       const Result<Value> computed = parts_[i].collector ? row.finish(Value::array(aggregate.arguments(row)))
                                      : adds              ? aggregate.add(parts_[i].value, row)
                                                          : aggregate.undo(parts_[i].value, row);
-      if (!computed) return task.report(kAggregateStep, computed.error());
+      if (!computed) return grouping_->report(computed.error(), in, adds, task);
       next[i] = task.arena().clone(*computed);
     }
     memory_.reset();
@@ -100,15 +132,16 @@ class GroupAccumulator final : public streams::Accumulator {
     }
   }
 
-  const std::shared_ptr<PlanGrouping> grouping_;
+  const std::shared_ptr<TaskGrouping> grouping_;
   std::vector<Part> parts_;
   Arena memory_;
 };
 
 }  // namespace
 
-streams::Aggregator make_aggregator(const PlanGrouping& grouping) {
-  const auto own = std::make_shared<PlanGrouping>(grouping);
+streams::Aggregator make_aggregator(const QueryPlan& plan) {
+  const PlanGrouping& grouping = *plan.grouping;
+  const auto own = std::make_shared<TaskGrouping>(grouping, plan.inputs[0].source->table, plan.narrow_types);
   streams::Aggregator aggregator{.needs_value = true};
   aggregator.initial = [count = grouping.aggregates.size()](streams::ProcessorContext& task) {
     return Value::record(task.arena().values(count));

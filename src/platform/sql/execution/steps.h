@@ -40,7 +40,7 @@ Value key_text(std::span<const SqlField> columns, std::span<const Value> values,
 /// The widths are in slots. A RIGHT JOIN runs as a left join with its sides exchanged.
 streams::Joiner make_joiner(const PlanJoin& join, size_t left_width, size_t right_width);
 /// In aggregator.cc.
-streams::Aggregator make_aggregator(const PlanGrouping& grouping);
+streams::Aggregator make_aggregator(const QueryPlan& plan);
 /// From the state of a group to its row. A null state stays null.
 streams::Mapper make_group_row(const QueryPlan& plan);
 

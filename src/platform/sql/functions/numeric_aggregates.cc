@@ -18,6 +18,8 @@ namespace {
 
 /// Room in a DECIMAL sum for ten billion of the highest values.
 constexpr int32_t kSumExtraDigits = 10;
+/// Room for as many BIGINTs as COUNT can count.
+constexpr int32_t kWideSumDigits = 38;
 
 [[gnu::cold, gnu::noinline]] Value fail_narrow_sum(FunctionCall& call) {
   return call.fail(
@@ -60,6 +62,28 @@ Value sum_row(FunctionCall& call, Value sum) {
   for (const Value number : call[0].kind() == serde::Kind::array ? call.items(0) : call.arguments())
     sum = add_to_sum<kWeight>(call, sum, number);
   return sum;
+}
+
+// A table's BIGINTs are summed as a DECIMAL, which takes every row and in any order. Only the result can overflow.
+template <int kWeight>
+Value wide_sum_row(FunctionCall& call, Value sum) {
+  for (const Value number : call[0].kind() == serde::Kind::array ? call.items(0) : call.arguments()) {
+    if (number.is_null()) continue;
+    if (sum.is_null()) sum = Value::decimal(0, 0);
+    int64_t total = 0;
+    const bool is_wide = sum.is_wide_decimal() ||
+                         (kWeight > 0 ? __builtin_add_overflow(sum.unscaled(), number.as_integer(), &total)
+                                      : __builtin_sub_overflow(sum.unscaled(), number.as_integer(), &total));
+    sum = is_wide ? add_to_sum<kWeight>(call, sum, Value::decimal(number.as_integer(), 0))
+                  : Value::decimal(total, 0);
+  }
+  return sum;
+}
+
+Value result_of_wide_sum(FunctionCall& call, Value sum) {
+  if (sum.is_null()) return sum;
+  if (!sum.is_wide_decimal()) return Value::integer(sum.unscaled());
+  return cast_value(sum, call.binding().state, call.binding().result, call.context());
 }
 
 // If a table's rows were undone in rounded sums, one large number would leave its error in the group for ever. So the
@@ -150,6 +174,11 @@ Value exact_sum_of(FunctionCall&, Value state) {
 
 Status bind_sum(Binding& binding, const Scope& scope) {
   SqlType& type = binding.result;
+  if (type.id() == TypeId::bigint && scope.undoes_rows && !scope.narrow_types) {
+    binding.state = SqlType::decimal(kWideSumDigits, 0);
+    binding.implementation.steps = {
+        .add = wide_sum_row<1>, .undo = wide_sum_row<-1>, .result = result_of_wide_sum};
+  }
   if (type.id() == TypeId::integer && !scope.narrow_types) type = TypeId::bigint;
   if (type.id() == TypeId::real && bind_exact(binding, scope, kExactX + 1))
     binding.implementation.steps.result = exact_sum_of;

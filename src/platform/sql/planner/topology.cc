@@ -205,7 +205,7 @@ class PlanTranslator {
     const streams::Aggregation aggregation{
         .store = {result_store(*plan_), formats(result_store_value(*plan_))},
         .input = formats(flow).value,
-        .aggregator = [plan = plan_] { return make_aggregator(*plan->grouping); },
+        .aggregator = [plan = plan_] { return make_aggregator(*plan); },
         .windows = grouping.windows,
         .emit = grouping.emit_final ? streams::Emit::on_close : streams::Emit::on_update,
         .rejects_late = grouping.rejects_late};

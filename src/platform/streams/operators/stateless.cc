@@ -1,5 +1,5 @@
 // The operators without a store: each result depends only on one record or row.
-#include "platform/streams/operators/operator.h"
+#include "platform/streams/operators/held_problem.h"
 
 namespace millrace::streams {
 namespace {
@@ -47,7 +47,7 @@ void StreamOperator<Rekeyer>::process(const Event& event, size_t) {
 }
 
 /// Maps the rows of a table. A filter maps rejected rows to null, and sends no tombstone for a key that it has
-/// not passed.
+/// not passed. A row for which the function fails is absent.
 class TableView final : public Operator {
  public:
   TableView(const Setup& setup, const PerTask<Mapper>& make, bool is_filter)
@@ -56,7 +56,7 @@ class TableView final : public Operator {
   void process(const Event& event, size_t) override {
     Event update = event.with_value(map(event));
     if (node_.sends_old_values || (is_filter_ && update.value.is_null())) {
-      update.old_value = map(event.with_value(event.old_value));
+      update.old_value = map_old(event.with_value(event.old_value));
     }
     if (is_filter_ && update.value.is_null() && update.old_value.is_null()) return;
     forward(update);
@@ -71,11 +71,24 @@ class TableView final : public Operator {
   }
 
  private:
-  Value map(const Event& row) { return row.value.is_null() ? Value() : mapper_(row, context_); }
+  Value map(const Event& row) {
+    if (row.value.is_null()) return {};
+    const int64_t known = problems();
+    const Value value = mapper_(row, context_);
+    return problems() == known ? value : Value();
+  }
+
+  /// Its problem was reported, and skipped, when the row was new.
+  Value map_old(const Event& row) {
+    if (row.value.is_null()) return {};
+    const Value value = mapper_(row, old_problem_.begin());
+    return old_problem_.failed() ? Value() : value;
+  }
 
   Operator& table_;
   Mapper mapper_;
   bool is_filter_;
+  HeldProblem old_problem_{context_};
 };
 
 }  // namespace

@@ -2,10 +2,14 @@
 // repartition topic to TableAggregate. Their values are those of Kafka Streams (KIP-904):
 //
 //   old row | 0          new row | 1          varint size of new row | new row | old row | 2
+//
+// Nothing remembers a skipped row, and its next change asks to undo it. So a problem can be skipped only if it follows
+// from the row alone, and thus comes again then. The aggregator reports all others with a code that ends the task.
 #include <algorithm>
 
 #include "base/binary/varint.h"
 #include "platform/streams/operators/aggregate_table.h"
+#include "platform/streams/operators/held_problem.h"
 
 namespace millrace::streams {
 namespace {
@@ -45,10 +49,14 @@ class Regroup final : public Operator {
 
   void process(const Event& event, size_t) override {
     GroupChange change;
-    const Value new_key = group_of(event, added_, change.added);
-    const Value old_key = group_of(event.with_value(event.old_value), removed_, change.removed);
+    const Value new_key = group_of(event, context_, added_, change.added);
+    // The problem of an old row was reported, and skipped, when the row was new.
+    const Value old_key =
+        group_of(event.with_value(event.old_value), old_problem_.begin(), removed_, change.removed);
     const auto send = [&](Value key, const GroupChange& part) {
+      const int64_t known = problems();
       forward(event.with({key, Value::bytes(part.encode(context_))}));
+      if (problems() != known) refuse_skip();
     };
     if (change.added && change.removed && new_key == old_key) return send(new_key, change);
     if (change.removed) send(old_key, {.removed = change.removed});
@@ -57,14 +65,23 @@ class Regroup final : public Operator {
 
  private:
   /// Sets `encoded` only if the row belongs to a group.
-  Value group_of(const Event& row, ValueCodec& codec, OptionalBytes& encoded) {
+  Value group_of(const Event& row, ProcessorContext& context, ValueCodec& codec, OptionalBytes& encoded) {
     if (row.value.is_null()) return {};
-    const KeyValue grouped = group_(row, context_);
+    const KeyValue grouped = group_(row, context);
     if (!grouped.key.is_null()) codec.encode(grouped.value, encoded);
     return grouped.key;
   }
 
+  [[gnu::cold]] void refuse_skip() {
+    context_.reject(
+        ProblemKind::serialization, node_.name,
+        Error(ErrorCode::limit_exceeded,
+              "the change of this row is too large for the repartition topic. To skip it would leave its "
+              "group wrong, so raise max.message.bytes of that topic"));
+  }
+
   Rekeyer group_;
+  HeldProblem old_problem_{context_};
   ValueCodec added_;
   ValueCodec removed_;
 };
@@ -82,20 +99,28 @@ class TableAggregate final : public AggregateTable {
     if (!prepare(update) || !input_.decode(change->added, added) || !input_.decode(change->removed, removed))
       return;
     if (OpenRow* open = find_open(update.key_bytes, {})) {
-      if (!removed.is_null()) open->state->undo(event.with_value(removed), context_);
-      if (!added.is_null()) open->state->add(event.with_value(added), context_);
+      if (!removed.is_null()) {
+        open->state->undo(event.with_value(removed), problem_.begin());
+        problem_.pass_on();
+      }
+      if (!added.is_null()) {
+        open->state->add(event.with_value(added), problem_.begin());
+        problem_.pass_on();
+      }
       open->timestamp_ms = std::max(open->timestamp_ms, event.timestamp_ms);
       return;
     }
     const TableRow before = get(update);
     Value state = before.value;
-    if (!removed.is_null() && !state.is_null())
-      state = aggregator_.undo(event.with_value(removed), state, context_);
+    if (!removed.is_null() && !state.is_null()) {
+      state = aggregator_.undo(event.with_value(removed), state, problem_.begin());
+      problem_.pass_on();
+    }
     if (!added.is_null()) {
-      const int64_t known = problems();
-      const Value next = aggregator_.add(event.with_value(added),
-                                         state.is_null() ? aggregator_.initial(context_) : state, context_);
-      if (problems() == known) state = next;
+      const Value next = aggregator_.add(
+          event.with_value(added), state.is_null() ? aggregator_.initial(context_) : state, problem_.begin());
+      problem_.pass_on();
+      if (!problem_.failed()) state = next;
     }
     update.value = state;
     update.old_value = before.value;
@@ -106,6 +131,7 @@ class TableAggregate final : public AggregateTable {
 
  private:
   ValueCodec input_;
+  HeldProblem problem_{context_};
 };
 
 }  // namespace
