@@ -520,7 +520,9 @@ def test_a_topic_is_branched_and_restored(open_tab, way, folder):
         assert read(servers, "b") == values
         console.api("DELETE", "topics/t")
         tab.go("/backups")
-        tab.form("Restore", "Restore")
+        tab.press("Restore")
+        assert "--at" in tab.command(), "a later point may have another topic of this name"
+        tab.submit("Restore")
         if tab.shell is None:
             tab.sees("Restored t from the point of")
         assert read(servers, "t") == values

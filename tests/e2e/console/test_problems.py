@@ -44,6 +44,7 @@ def test_a_lost_store_and_a_dead_source_are_in_every_list(visit, folder):
         tab.go("/backups")
         tab.form("Back up now", "Back up", closes=False)
         assert "object store" in tab.page.locator("dialog").get_by_role("alert").inner_text()
+        tab.go("/backups", "does not exist")
         tab.go("/", "Broker 1: tiering failing", "Broker 1: mirror failing")
         tab.lacks("All is well")
         listed = json.loads(millrace(node, "cluster", "status", "--json")[1])["problems"]

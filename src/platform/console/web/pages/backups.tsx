@@ -2,6 +2,7 @@
 import { change, pathOf, useDetail, usePoll } from "../lib/api";
 import { command, count, duration, moment, named, option, time, unknown } from "../lib/format";
 import { go, link } from "../lib/location";
+import type { Cluster } from "../lib/shapes";
 import { Action, type Close, Field, Form, useFields } from "../parts/form";
 import { Empty, Failure, Notice, Page, announce } from "../parts/layout";
 import { Table } from "../parts/table";
@@ -39,8 +40,8 @@ export function Branch({ name, close }: Close & { name: string }) {
 
 const warningOf = (point: Point) => point.warning && ` Note: ${point.warning}.`;
 
-function Restore({ points, name = "", close }: Close & { points: number[]; name?: string }) {
-  const [form, bind] = useFields({ name, as: "", at: "" });
+function Restore({ points, of, close }: Close & { points: number[]; of?: DeletedTopic }) {
+  const [form, bind] = useFields({ name: of?.name ?? "", as: "", at: `${of?.time_ms ?? ""}` });
   const as = form.as || form.name;
   const submit = async () => {
     const used = await change<Point>("POST", pathOf("topics", form.name, "/restore"), { as, at_ms: form.at });
@@ -85,13 +86,15 @@ export function Backups() {
   const found = usePoll<Points>("backups", 5000);
   const data = found.data?.disabled ? undefined : found.data;
   const deleted = usePoll<DeletedTopic[]>(!!data && "backups/deleted", 10_000);
+  const cluster = usePoll<Cluster>(!!data && "cluster");
+  const problem = data?.problem || cluster.data?.problems.find((p) => p.kind === "tiering_failing")?.why;
   const age = (ms?: number) => (data && ms !== undefined ? `${duration(Math.max(data.now_ms - ms, 0))} ago` : unknown);
-  const restore = (label: string, name?: string) => (
+  const restore = (label: string, of?: DeletedTopic) => (
     <Action
-      key={name}
+      key={of?.name}
       label={label}
-      kind={name ? "plain" : ""}
-      form={(close) => <Restore points={data!.points} name={name} close={close} />}
+      kind={of ? "plain" : ""}
+      form={(close) => <Restore points={data!.points} of={of} close={close} />}
     />
   );
   return (
@@ -117,17 +120,18 @@ export function Backups() {
       {found.data?.disabled && <Empty>{found.data.disabled}</Empty>}
       {data && (
         <>
-          {data.problem && <Notice tone="bad">{data.problem}</Notice>}
+          {problem && <Notice tone="bad">{problem}</Notice>}
+          <Failure of={cluster} />
           <h2>Deleted topics that can be restored</h2>
           <Failure of={deleted} />
           <Table
             label="Deleted topics"
             rows={deleted.data}
-            empty="No restore point has a topic that has been deleted since."
+            empty="None. If the name of a deleted topic is in use again, choose “Restore a topic” and an earlier point."
             columns={[
               { title: "Topic", cell: (t) => t.name },
               { title: "Last point (UTC)", width: 176, cell: (t) => time(t.time_ms).slice(0, 19) },
-              { title: "Change", width: 80, cell: (t) => restore("Restore", t.name) },
+              { title: "Change", width: 100, cell: (t) => restore("Restore", t) },
             ]}
           />
           <h2>Restore points</h2>

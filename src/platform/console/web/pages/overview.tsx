@@ -79,6 +79,8 @@ export function Overview() {
   const catalog = usePoll<SqlCatalog>(session.sql && "sql/queries", 5000);
   const [registry, connect, sql] = [useHealth("registry"), useHealth("connect"), useHealth("sql")];
 
+  // While the brokers do not answer, the series end with their last answer.
+  const current = traffic.error || cluster.error || typeof cluster.data?.topics !== "number" ? undefined : traffic.data;
   const problems = cluster.data && !cluster.error ? problemsOf(cluster.data) : [];
   for (const [name, { data, error, denied }, href] of [
     ["The registry", registry, "schemas"],
@@ -153,8 +155,8 @@ export function Overview() {
         Topics: count(cluster.data?.topics),
         Partitions: count(cluster.data?.partitions),
         Groups: count(groups.data?.silent.length ? null : groups.data?.groups),
-        Written: rate(traffic.error ? null : traffic.data?.produced.values.at(-1)),
-        Read: rate(traffic.error ? null : traffic.data?.consumed.values.at(-1)),
+        Written: rate(current?.produced.values.at(-1)),
+        Read: rate(current?.consumed.values.at(-1)),
       }}
     >
       <div class="cards" tabIndex={0} role="group" aria-label="State of the cluster">

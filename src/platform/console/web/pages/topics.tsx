@@ -156,13 +156,14 @@ const offsetsIn = (partitions: Topic["partitions"], limit = Infinity) =>
     ),
   );
 
+/** Without a `limit`, the whole topic goes. */
 function Deletion({ of, limit }: { of: Topic["partitions"]; limit?: number }) {
   const offsets = offsetsIn(of, limit);
   return (
     <Notice tone="warn">
       {offsets === null
         ? "A partition does not answer, so the number of records is not known."
-        : `This deletes up to ${plural(offsets, "record")}, and cannot be undone.`}
+        : `This deletes up to ${plural(offsets, "record")}${limit === undefined ? " and all that arrive until then" : ""}, and cannot be undone.`}
     </Notice>
   );
 }
