@@ -9,22 +9,14 @@
 namespace millrace::console {
 namespace {
 
-constexpr std::string_view kViews[] = {"/",
-                                       "/flow",
-                                       "/topics",
-                                       "/topics/{name}",
-                                       "/groups",
-                                       "/groups/{name}",
-                                       "/brokers",
-                                       "/backups",
-                                       "/mirrors",
-                                       "/mirrors/{name}",
-                                       "/schemas",
-                                       "/schemas/{name}",
-                                       "/connectors",
-                                       "/connectors/{name}",
-                                       "/sql",
-                                       "/access"};
+constexpr std::string_view kViews[] = {"/",           "/flow",
+                                       "/topics",     "/topics/{name}",
+                                       "/groups",     "/groups/{name}",
+                                       "/brokers",    "/backups",
+                                       "/mirrors",    "/mirrors/{name}",
+                                       "/schemas",    "/schemas/{name}",
+                                       "/connectors", "/connectors/{name}",
+                                       "/sql",        "/access"};
 
 std::string_view web_file(std::string_view start, std::string_view end) {
   const auto files = web_files();
