@@ -158,7 +158,7 @@ def test_a_connector_keeps_its_secrets_and_is_not_created_by_an_edit(visit, plat
     produce(platform.servers, "hooks", ["x"])
     config = {
         "connector.class": "HttpSinkConnector",
-        "http.api.url": "http://127.0.0.1:1/?token=first-one",
+        "http.api.url": f"{platform.worker.url}/?token=first-one",
         "topics": "hooks",
         **STRINGS,
     }
@@ -166,7 +166,7 @@ def test_a_connector_keeps_its_secrets_and_is_not_created_by_an_edit(visit, plat
     tab = visit(platform.console.url, "/connectors/hook")
     tab.press("Edit")
     further = "consumer.override.sasl.password=second-one\nbatch.max.size=7"
-    tab.enter({"http.api.url": "http://127.0.0.1:1/?token=third-one", "Further settings": further})
+    tab.enter({"http.api.url": f"{platform.worker.url}/?token=third-one", "Further settings": further})
     tab.sees("batch.max.size=7")
     assert not re.search(r"-one|\[hidden]", tab.command()) and "${HTTP_API_URL:?}" in tab.command()
     tab.enter({"Further settings": ""})
