@@ -35,7 +35,8 @@ class Disaster {
         std::ranges::count_if(replicas_, [this](SimNode* node) { return is_voter(*node); });
     const uint64_t kind = dice_.below(10);
     bool has_gone_back = false;
-    if (kind < 3 && all_.size() > 1) {
+    const bool loses_quorum = kind < 3 && all_.size() > 1;
+    if (loses_quorum) {
       lose_quorum();
     } else if (kind < 5 && replicas_.size() == 3 &&
                2 * std::min<ptrdiff_t>(voting_replicas, 2) < std::ssize(voters_)) {
@@ -52,8 +53,9 @@ class Disaster {
       has_gone_back = true;
     }
     heal();
-    drill_.await([this, has_gone_back] {
-      drill_.take_over_if_asked();
+    drill_.await([this, has_gone_back, loses_quorum] {
+      // Only a cluster with older metadata may take its own past for another copy.
+      if (has_gone_back || loses_quorum) drill_.take_over_if_asked();
       return tier_problem(world_.object_store, nodes_, has_gone_back);
     });
     if (!drill_.failed()) judge();
