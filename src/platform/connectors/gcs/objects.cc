@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/binary/crc32c.h"
+#include "base/binary/endian.h"
 #include "base/strings/text.h"
 #include "io/posix_host.h"
 #include "platform/connectors/gcs/login.h"
@@ -21,8 +22,8 @@ constexpr size_t kChunkUnitBytes = 256 << 10;
 constexpr int kResumeIncomplete = 308;
 
 std::string checksum_header(uint32_t checksum) {
-  const uint8_t bytes[] = {static_cast<uint8_t>(checksum >> 24), static_cast<uint8_t>(checksum >> 16),
-                           static_cast<uint8_t>(checksum >> 8), static_cast<uint8_t>(checksum)};
+  uint8_t bytes[sizeof checksum];
+  store_be(bytes, checksum);
   return "crc32c=" + security::to_base64(bytes);
 }
 
