@@ -62,6 +62,9 @@ export class Refusal extends Error {
   }
 }
 
+/** Whether the outcome of a change is known after this error. 409 means that its first request is still running. */
+export const isSettled = (error: unknown) => error instanceof Refusal && error.status !== 409;
+
 async function send(method: string, path: string, { body, signal, headers }: Options) {
   const response = await fetch("api/" + path, {
     method,
@@ -108,7 +111,7 @@ export class Attempts {
     } catch (error) {
       if (!(error instanceof Refusal))
         throw new Error(`${(error as Error).message} The change may have been made. It is safe to send it again as it is.`);
-      if (error.status !== 409) settle(); // 409: the first request is still running
+      if (isSettled(error)) settle();
       throw error;
     }
   }
@@ -210,8 +213,9 @@ export function usePoll<T>(path: string | null | false, everyMs = 3000, keep = f
   return path && (keep || state.path === path) ? state : {};
 }
 
-/** The errors of useDetail(), by path. Every page shows them. */
-export const failedDetails = store<Record<string, string>>({});
+const failedDetails = store<Record<string, string>>({}); // by path
+/** The errors of useDetail(). Every page shows them. */
+export const useDetailErrors = () => [...new Set(Object.values(failedDetails.use()))];
 
 /** As usePoll(), for data that have no place of their own for an error. They are undefined after one, never old. */
 export function useDetail<T>(path: string | null | false, everyMs = 3000, keep = false) {

@@ -1,6 +1,6 @@
 // Writing the records of a file of JSON lines.
 import { useEffect, useRef, useState } from "preact/hooks";
-import { Refusal, readData, refresh, submitChange, writeJson } from "../lib/api";
+import { isSettled, readData, refresh, submitChange, writeJson } from "../lib/api";
 import { command, named, plural, shellWord } from "../lib/format";
 import { type Topic, topicPath } from "../lib/shapes";
 import { Check, type Close, Form, useSeen } from "../parts/form";
@@ -117,7 +117,7 @@ export function Import({ close, ...shown }: Close & { topic: Topic }) {
     unanswered.current = { chunk, body };
     const answer = await submitChange<{ problem?: string; unsent?: number[] }>("POST", topicPath(topic, "/records"), body).catch(
       (error) => {
-        if (error instanceof Refusal && error.status !== 409) unanswered.current = undefined;
+        if (isSettled(error)) unanswered.current = undefined;
         throw error;
       },
     );

@@ -1,6 +1,6 @@
 // Sending dead letters back. The preview fixes the offsets, so the replay sends exactly the records that it has counted.
 import { useEffect, useRef, useState } from "preact/hooks";
-import { Attempts, type Query, Refusal, pathOf, stream, withQuery } from "../lib/api";
+import { Attempts, type Query, isSettled, pathOf, stream, withQuery } from "../lib/api";
 import { command, count, named, option, plural, sum } from "../lib/format";
 import { link } from "../lib/location";
 import { Check, type Close, Field, Form } from "../parts/form";
@@ -66,7 +66,7 @@ export function Replay({ topic, query, close }: Close & { topic: string; query: 
       });
     } catch (error) {
       // Without an answer only the server knows how far it got, and it continues there if it gets the same request.
-      error instanceof Refusal && error.status !== 409 ? continueLater() : setSent({ state: "unknown" });
+      isSettled(error) ? continueLater() : setSent({ state: "unknown" });
       throw error;
     }
     last.at(-1)?.end === "finished" ? setSent({ report: report(), state: "done" }) : continueLater();

@@ -1,6 +1,6 @@
 // Ctrl-K: finds a name of any kind.
 import { useState } from "preact/hooks";
-import { failedDetails, useDetail, withQuery } from "../lib/api";
+import { useDetailErrors, useDetail, withQuery } from "../lib/api";
 import { go, link } from "../lib/location";
 import { type Connector, type Listed, type Mirror, type SqlCatalog, queriesOf, sourcesOf, useSession } from "../lib/shapes";
 import { type Close, Modal } from "./form";
@@ -24,7 +24,7 @@ export function Finder({ close }: Close) {
       .slice(0, 6);
   const named = (rows: { name: string }[] = []) => matching(rows.map((row) => row.name));
   const catalog = useDetail<SqlCatalog>(session.sql && "sql/queries", Infinity);
-  const errors = [...new Set(Object.values(failedDetails.use()))];
+  const errors = useDetailErrors();
   const found = [
     ...named(useNames("topics")).map((name) => ["topic", name, link("topics", name)]),
     ...named(useNames("groups")).map((name) => ["group", name, link("groups", name)]),

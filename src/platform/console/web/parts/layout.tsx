@@ -1,7 +1,7 @@
 // The pieces of which every page is made.
 import type { ComponentChildren as Children } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { type Polled, failedDetails } from "../lib/api";
+import { type Polled, useDetailErrors } from "../lib/api";
 import { duration, jsonTokens } from "../lib/format";
 import { param, setParams } from "../lib/location";
 import { useSession } from "../lib/shapes";
@@ -23,7 +23,7 @@ export const announce = (content?: Children) => announcement.set(content ? { pat
 
 function PageNotices() {
   const said = announcement.use();
-  const errors = [...new Set(Object.values(failedDetails.use()))];
+  const errors = useDetailErrors();
   useEffect(() => void (said && said.path !== location.pathname && announce()));
   return (
     <>
