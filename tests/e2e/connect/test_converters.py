@@ -130,6 +130,17 @@ def test_protobuf_keeps_a_null(platform, folder):
     platform.worker.await_task("unmarked", "FAILED", "null")
 
 
+@pytest.mark.builds("millrace-connect-probe")
+def test_protobuf_drops_no_microsecond(platform):
+    url, order = platform.registry.url, order_class()(id=1)
+    order.at.FromMicroseconds(1_700_000_000_123_456)
+    data = ProtobufSerializer(type(order), SchemaRegistryClient({"url": url}))(order, THEIRS)
+    assert "time.precision.mode" in str(probe(url, "ProtobufConverter", "read", data))
+    assert "1700000000123456" in str(probe(url, "ProtobufConverter", "read", data, time_precision_mode="microseconds"))
+    cut = str(probe(url, "ProtobufConverter", "read", data, time_precision_mode="truncate"))
+    assert "1700000000123" in cut and "1700000000123456" not in cut
+
+
 def test_avro_in_a_worker(platform, folder):
     connect, client = platform.worker, SchemaRegistryClient({"url": platform.registry.url})
     (folder / "in.txt").write_text("one\n")
@@ -159,3 +170,24 @@ def test_avro_in_a_worker(platform, folder):
     connect.create("out", sink)
     connect.await_committed("out", 2)
     assert sorted(out.read_text().split()) == ["2", "one"]
+
+
+def test_protobuf_keeps_a_null_array_and_a_null_map(platform, folder):
+    rows = [{"tags": None, "sizes": {}}, {"tags": [], "sizes": None}, {"tags": ["a"], "sizes": {"s": 1}}]
+    (folder / "in").mkdir()
+    (folder / "in/rows.json").write_text("".join(json.dumps(row) + "\n" for row in rows))
+    text = {"type": "STRING"}
+    tags, sizes = {"type": "ARRAY", "valueSchema": text}, {"type": "MAP", "keySchema": text, "valueSchema": {"type": "INT32"}}
+    schema = {"type": "STRUCT", "fieldSchemas": {"tags": tags | {"isOptional": True}, "sizes": sizes | {"isOptional": True}}}
+    source = {
+        "connector.class": "SpoolDirJsonSourceConnector",
+        "topic": "t",
+        "input.path": f"{folder}/in",
+        "cleanup.policy": "DELETE",
+    }
+    source |= {"input.file.pattern": ".*json", "value.schema": json.dumps(schema), "file.minimum.age.ms": "1"}
+    protobuf = {"value.converter": "ProtobufConverter"}
+    platform.worker.create("in", source | protobuf)
+    platform.worker.create("out", {"connector.class": "FileStreamSink", "file": "out.txt", "topics": "t", **protobuf})
+    platform.worker.wait("out", lambda: platform.worker.committed("out") >= 3)
+    assert (folder / "out.txt").read_text().split() == ["Struct{sizes={}}", "Struct{tags=[]}", "Struct{tags=[a],sizes={s=1}}"]

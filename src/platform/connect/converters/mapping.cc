@@ -40,6 +40,13 @@ std::string scrubbed_name(std::string_view name) {
   return out;
 }
 
+std::optional<size_t> marked_by(const Schema& record, const serde::Field& field) {
+  const std::string_view name = field.name;
+  if (!name.ends_with(kNullMarkSuffix) || field.schema->non_null().type != Type::boolean) return std::nullopt;
+  const std::optional<size_t> at = record.find(name.substr(0, name.size() - kNullMarkSuffix.size()));
+  return at && record.fields[*at].schema->element != nullptr ? at : std::nullopt;
+}
+
 class Mapping::Compiler {
  public:
   explicit Compiler(bool replace_null) : replace_null_(replace_null) {}
@@ -134,6 +141,12 @@ class Mapping::Compiler {
         sources[member.name] = {i, j++};
     }
     TRY(match_fields(from, to, sources, out));
+    for (size_t i = 0; i < from.fields.size(); ++i) {
+      const std::optional<size_t> marked = marked_by(from, from.fields[i]);
+      const auto child = std::ranges::find(out.children_, marked.value_or(kAbsent), &Mapping::index_);
+      if (marked && child != out.children_.end() && sources.erase(from.fields[i].name) > 0)
+        child->null_mark_ = i;
+    }
     if (!sources.empty()) return bad_record("the registered schema has no field {}", sources.begin()->first);
     bool same = from.fields.size() == to.fields.size();
     for (size_t i = 0; const Mapping& child : out.children_)
@@ -156,6 +169,16 @@ class Mapping::Compiler {
       if (source == sources.end())
         source = std::ranges::find_if(sources,
                                       [&](const auto& s) { return scrubbed_name(s.first) == field.name; });
+      if (const auto marked = marked_by(to, field);
+          source == sources.end() && marked && *marked < out.children_.size()) {
+        Mapping mark;
+        mark.step_ = Step::to_null_mark;
+        mark.for_null_ = Value::boolean(true);
+        mark.index_ = out.children_[*marked].index_;
+        out.children_[*marked].is_marked_ = true;
+        out.children_.push_back(std::move(mark));
+        continue;
+      }
       if (source == sources.end()) {
         if (!field.default_value && !field.schema->nullable())
           return bad_record("the record has no field {}, which the registered schema requires", field.name);
@@ -226,8 +249,13 @@ Result<Mapping> Mapping::compile(const Schema& from, const Schema& to, bool repl
 
 void Mapping::reject_lost_nulls() {
   // A field that the record does not have at all has no `from_`, and rightly gets its default.
-  if (from_ != nullptr && to_->element == nullptr && for_null_ && !for_null_->is_null()) for_null_.reset();
+  if (from_ != nullptr && !is_marked_ && for_null_ && !for_null_->is_null()) for_null_.reset();
   for (Mapping& child : children_) child.reject_lost_nulls();
+}
+
+void Mapping::reject_lost_microseconds() {
+  if (step_ == Step::divide) step_ = Step::divide_exactly;
+  for (Mapping& child : children_) child.reject_lost_microseconds();
 }
 
 Result<Value> Mapping::convert(Value value, Arena& arena) const {
@@ -239,6 +267,11 @@ Result<Value> Mapping::convert(Value value, Arena& arena) const {
       if (int64_t product = 0; !__builtin_mul_overflow(value.as_integer(), 1000, &product))
         return Value::integer(product);
       return bad_record("the time {} is out of range", value.as_integer());
+    case Step::divide_exactly:
+      if (value.as_integer() % 1000 == 0) return Value::integer(value.as_integer() / 1000);
+      return bad_record(
+          "the time would lose its microseconds. Write it with a schema that has them, or read it with "
+          "ProtobufConverter's time.precision.mode=microseconds");
     case Step::divide:
       return Value::integer(floor_div(value.as_integer(), 1000));
     case Step::narrow:
@@ -256,6 +289,8 @@ Result<Value> Mapping::convert(Value value, Arena& arena) const {
       return Value::bytes(serde::decimal_to_bytes(value, arena));
     case Step::to_symbol:  // Protobuf keeps a number that its enum does not name
       return value.kind() == Kind::integer ? arena.string(std::to_string(value.as_integer())) : value;
+    case Step::to_null_mark:
+      return Value::boolean(false);
     case Step::to_json: {
       std::string text;
       TRY(serde::append_json(*from_, value, text));
@@ -308,6 +343,9 @@ Result<Value> Mapping::convert_fields(Value record, Arena& arena) const {
     Value given;
     if (child.index_ != kAbsent) given = child.index_ == kWhole ? record : record[child.index_];
     if (child.member_ != kAbsent && !given.is_null()) given = given[child.member_];
+    if (child.null_mark_ != kAbsent && record[child.null_mark_] == Value::boolean(true) && !given.is_null() &&
+        given.items().empty())
+      given = Value();
     const Result<Value> converted = child.apply(given, arena);
     if (!converted) return serde::in_field(to_->fields[i].name, converted.error());
     out[i] = *converted;

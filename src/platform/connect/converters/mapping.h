@@ -18,6 +18,11 @@ inline constexpr std::string_view kAvroUnionName = "io.confluent.connect.avro.Un
 inline constexpr std::string_view kJsonUnionName = "io.confluent.connect.json.OneOf";
 inline constexpr std::string_view kProtobufUnionPrefix = "io.confluent.connect.protobuf.Union.";
 
+/// Protobuf cannot tell a null array or map from an empty one. So the boolean field NAME__is_null may follow NAME.
+inline constexpr std::string_view kNullMarkSuffix = "__is_null";
+/// The place in `record` of the array or map that `field` marks, if it is such a mark.
+std::optional<size_t> marked_by(const Schema& record, const serde::Field& field);
+
 /// A name for Avro or Protobuf as Confluent's scrub.invalid.names makes it: `a b` is `a_b`, `a$` is `a_24`, and
 /// `1a` is `x1a`. A valid name is unchanged.
 std::string scrubbed_name(std::string_view name);
@@ -27,8 +32,10 @@ class Mapping {
   /// The schemas must outlive the result. With `replace_null`, null becomes the default of `to` also where `to`
   /// allows null. Error: invalid_record, also if `to` has no place for a field of `from`.
   static Result<Mapping> compile(const Schema& from, const Schema& to, bool replace_null = false);
-  /// Afterwards a null is an error where it would have become the default of a scalar field.
+  /// Afterwards a null is an error where it would have become the default of a field.
   void reject_lost_nulls();
+  /// Afterwards a time is an error if it would lose its microseconds.
+  void reject_lost_microseconds();
 
   /// `value` must fit `from`. Error: invalid_record.
   Result<Value> apply(Value value, Arena& arena) const {
@@ -42,11 +49,13 @@ class Mapping {
     narrow,  ///< an integer, whose range is checked
     multiply,
     divide,
+    divide_exactly,
     to_real,
     to_decimal,
     to_bytes,
     to_symbol,
     to_json,
+    to_null_mark,
     items,
     entries_to_map,
     map_to_entries,
@@ -74,6 +83,8 @@ class Mapping {
   // For a child: the field or branch of the other side, and the member if that field is the struct of a oneof.
   size_t index_ = kAbsent;
   size_t member_ = kAbsent;
+  size_t null_mark_ = kAbsent;  // the field of the format's record that says whether this one is null
+  bool is_marked_ = false;      // a later child writes that field
 };
 
 }  // namespace millrace::connect::converters

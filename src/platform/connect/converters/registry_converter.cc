@@ -25,6 +25,7 @@ struct RegistrySettings {
   int32_t schema_id = -1;
   bool normalize = false;
   bool validate = false;
+  bool truncates_times = false;
   bool has_default_nulls = false;  ///< the user has not chosen how Protobuf marks optional fields
   SchemaStyle schema{};
   JsonStyle json{};
@@ -196,6 +197,7 @@ class RegistryConverter final : public Converter {
       TRY_ASSIGN(reader.decoder, reader.parsed->decoder({}, message_));
       TRY_ASSIGN(reader.mapping,
                  Mapping::compile(*reader.model, *reader.schema, settings_.json.replace_null));
+      if (!settings_.truncates_times) reader.mapping->reject_lost_microseconds();
     }
     return reader;
   }
@@ -212,16 +214,18 @@ class RegistryConverter final : public Converter {
                       about_name ? "; set scrub.invalid.names=true" : "");
   }
 
-  /// A subject can have the same Protobuf schema without the names of Debezium's types or without the label `optional`,
+  /// A subject can have the same Protobuf schema without the names of Debezium's types, the label `optional` or the marks of nulls,
   /// as Confluent's converter writes it. Keys must keep that one, because its id is among the bytes that choose their
   /// partition.
   Status keep_plainer_schema(const std::string& subject, const Schema* schema, Writer& writer) {
     if (settings_.format != serde::Format::protobuf) return {};
     if (settings_.part == serde::RecordPart::value && settings_.auto_register) return {};
     std::set<std::string> tried{std::string(writer.parsed->canonical_text())};
-    for (const auto& [has_names, has_labels] : {std::pair{false, false}, {true, false}, {false, true}}) {
+    for (const auto& [has_names, has_labels] :
+         {std::pair{false, false}, {true, false}, {false, true}, {true, true}}) {
       SchemaStyle style = settings_.schema;
       style.connect_meta_data = has_names;
+      style.marks_null_collections = false;
       if (settings_.has_default_nulls) style.optional_for_nullables = has_labels;
       TRY_ASSIGN(const serde::ParsedSchemaPtr plain, own_schema(schema, style));
       const registry::SchemaContent content{.format = settings_.format, .text = plain->canonical_text()};
@@ -266,6 +270,7 @@ class RegistryConverter final : public Converter {
     TRY_ASSIGN(writer.encoder, writer.parsed->encoder());
     TRY_ASSIGN(writer.mapping, Mapping::compile(*schema, *writer.model, settings_.json.replace_null));
     if (!settings_.json.replace_null) writer.mapping.reject_lost_nulls();
+    writer.mapping.reject_lost_microseconds();
     return writer;
   }
 
@@ -345,6 +350,9 @@ Result<std::unique_ptr<Converter>> make_registry_converter(serde::Format format,
     settings.has_default_nulls = !has_chosen_label && !style.wrapper_for_nullables;
     style.optional_for_nullables =
         has_chosen_label ? options.flag("optional.for.nullables") : settings.has_default_nulls;
+    style.marks_null_collections = style.optional_for_nullables || style.wrapper_for_nullables;
+    style.keeps_microseconds = options.text("time.precision.mode") == "microseconds";
+    settings.truncates_times = options.text("time.precision.mode") == "truncate";
     style.struct_for_unions = options.flag("generate.struct.for.unions");
   } else {
     style.optional_for_nonrequired = options.flag("use.optional.for.nonrequired");

@@ -86,18 +86,25 @@ inline constexpr auto kAvroOptions = with_registry_options(
                  "union have full names."),
      kScrubNames});
 
-inline constexpr auto kProtobufOptions =
-    with_registry_options({flag_option("enhanced.protobuf.schema.support", "false",
-                                       "Whether the name of a struct includes the package."),
-                           flag_option("optional.for.nullables", "true",
-                                       "Whether optional fields have the label `optional`, unless the next "
-                                       "key is set. Without either, a null is "
-                                       "an invalid record."),
-                           flag_option("wrapper.for.nullables", "false",
-                                       "Whether optional fields have types such as `Int32Value`."),
-                           flag_option("generate.struct.for.unions", "true",
-                                       "Whether the members of a oneof are read into a struct."),
-                           kScrubNames});
+inline constexpr auto kProtobufOptions = with_registry_options(
+    {flag_option("enhanced.protobuf.schema.support", "false",
+                 "Whether the name of a struct includes the package."),
+     flag_option("optional.for.nullables", "true",
+                 "Whether optional fields have the label `optional`, unless the next "
+                 "key is set. Without either, a null is "
+                 "an invalid record."),
+     flag_option("wrapper.for.nullables", "false",
+                 "Whether optional fields have types such as `Int32Value`."),
+     flag_option("generate.struct.for.unions", "true",
+                 "Whether the members of a oneof are read into a struct."),
+     service::Option{
+         .name = "time.precision.mode",
+         .type = service::OptionType::choice,
+         .default_value = "connect",
+         .allowed = "connect,microseconds,truncate",
+         .doc = "What a `Timestamp` or `TimeOfDay` is read as: milliseconds, and a finer value is an invalid "
+                "record; microseconds; or milliseconds without the finer digits."},
+     kScrubNames});
 
 inline constexpr auto kJsonSchemaOptions =
     with_registry_options({kDecimalFormat,

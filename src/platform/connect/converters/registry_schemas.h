@@ -15,6 +15,8 @@ struct SchemaStyle {
   bool scrub_invalid_names = false;
   bool optional_for_nullables = false;
   bool wrapper_for_nullables = false;
+  bool marks_null_collections = false;  ///< see kNullMarkSuffix; it follows optional.for.nullables
+  bool keeps_microseconds = false;      ///< time.precision.mode
   bool struct_for_unions = true;
   bool optional_for_nonrequired = false;
   /// For files; it has no key. Annotations and fixed types are kept, and so are the enums in a union. Inside a

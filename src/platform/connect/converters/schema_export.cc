@@ -419,7 +419,8 @@ class ProtobufExport {
     const auto tag = parse_integer<int>(parameter_of(outer, kProtobufTagParameter).value_or(""));
     std::string_view label = outer.element != nullptr ? "repeated " : "";
     if (nullable && style_.optional_for_nullables) label = "optional ";
-    out += fmt::format("{}{} {} = {}", label, type, name, tag ? *tag : scope.next_number);
+    const int number = tag.value_or(scope.next_number);
+    out += fmt::format("{}{} {} = {}", label, type, name, number);
     scope.next_number = std::max(scope.next_number, std::min(tag.value_or(scope.next_number), 1 << 29) + 1);
     std::string params = "[";
     const auto add_param = [&](std::string_view key, const auto& value) {
@@ -441,6 +442,11 @@ class ProtobufExport {
       out += fmt::format(" [(confluent.field_meta) = {{params: {}]}}]", params);
     }
     out += ";\n";
+    constexpr int kFirstMarkNumber =
+        100'000;  // so the other fields have the numbers that they would have without marks
+    if (style_.marks_null_collections && may_have_label && outer.element != nullptr &&
+        is_optional(*field.schema) && number < kFirstMarkNumber)
+      out += fmt::format("bool {}{} = {};\n", name, kNullMarkSuffix, kFirstMarkNumber + number);
     return {};
   }
 

@@ -99,6 +99,9 @@ class SchemaImport {
     const bool protobuf = format_ == Format::protobuf;
     if (type.logical == Logical::decimal) return std::string(kDecimalName);
     if (type.logical == Logical::date) return std::string(kDateName);
+    if (style_.keeps_microseconds &&
+        (type.logical == Logical::time_micros || type.logical == Logical::timestamp_micros))
+      return "";
     if (type.logical == (protobuf ? Logical::time_micros : Logical::time_millis))
       return std::string(kTimeName);
     if (type.logical == (protobuf ? Logical::timestamp_micros : Logical::timestamp_millis))
@@ -196,6 +199,7 @@ class SchemaImport {
     std::vector<Schema> oneofs;
     std::vector<serde::Field> plain;
     for (const serde::Field& field : record.fields) {
+      if (format_ == Format::protobuf && marked_by(record, field)) continue;
       const Result<const Schema*> type = convert(*field.schema, &field);
       if (!type) return serde::in_field(field.name, type.error());
       const auto oneof =
