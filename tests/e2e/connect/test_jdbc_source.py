@@ -110,6 +110,36 @@ def test_a_row_that_appears_before_the_offset_stops_the_source(platform, db, mod
     await_ids(platform, sorted([2, *[1, 11, 12, 13, 14] * 2]))
 
 
+@pytest.mark.parametrize("mode", [BY_NUMBER, BY_TIME], ids=["numbers", "times"])
+@pytest.mark.parametrize(
+    ("row", "remedy"),
+    [("(499990, '2026-01-01 11:59:00')", "set the offset to"), ("(2, '2020-01-02')", "reset the offsets")],
+    ids=["near", "far"],
+)
+def test_a_row_that_appears_while_the_source_is_stopped_stops_it(platform, folder, mode, row, remedy):
+    db, worker, ids = Sqlite(folder / "shop.db"), platform.worker, [1, *range(500_000, 500_004)]
+    db.run("CREATE TABLE t (id INTEGER PRIMARY KEY NOT NULL, at timestamp NOT NULL); INSERT INTO t VALUES (1, '2020-01-01')")
+    db.run("INSERT INTO t VALUES " + ", ".join(f"({number}, '2026-01-01 12:00:00')" for number in ids[1:]))
+    worker.create("in", SOURCE | mode | PLAIN_JSON | db.login())
+    await_ids(platform, ids)
+    worker.wait("in", lambda: any("counts" in entry["offset"] for entry in worker.offsets("in")))
+    worker.set_state("in", "stop")
+    assert_becomes(lambda: 'connector="in",task=' in platform.get("/metrics")[1], False, "a task runs")
+    db.run(f"INSERT INTO t VALUES {row}")
+    worker.set_state("in", "resume")
+    assert remedy in worker.await_task("in", "FAILED", "a row has appeared before the offset")["trace"]
+
+
+def test_a_row_that_gets_the_number_of_a_deleted_one_arrives(platform, folder):
+    db = Sqlite(folder / "shop.db")
+    db.run("CREATE TABLE t (id INTEGER PRIMARY KEY NOT NULL, item text); INSERT INTO t (item) VALUES ('a'), ('b')")
+    platform.worker.create("in", SOURCE | BY_NUMBER | PLAIN_JSON | db.login())
+    await_ids(platform, [1, 2])
+    db.run("DELETE FROM t WHERE id = 2; INSERT INTO t (item) VALUES ('c')")
+    await_ids(platform, [1, 2, 2])
+    assert json.loads(consume(platform.bootstrap, "t")[-1].value()) == {"id": 2, "item": "c"}
+
+
 def test_sqlite_cuts_no_time(platform, folder):
     (db := Sqlite(folder / "shop.db")).run("CREATE TABLE t (at timestamp); INSERT INTO t VALUES ('2026-01-01 12:00:00.123456')")
     platform.worker.create("in", SOURCE | db.login())

@@ -102,6 +102,20 @@ bool LastRows::are_replaced_by(const LastRows& present, bool has_restarted) cons
   return (is_newest_replaced && has_restarted) || (replaced > 1 && replaced == present.rows_.size());
 }
 
+std::optional<int64_t> LastRows::drop_replaced(const LastRows& present) {
+  size_t kept = rows_.size();
+  for (size_t i = rows_.size(); i-- > 0;) {
+    const Row* now = present.find(rows_[i].number);
+    if (now == nullptr) continue;
+    if (!is_replaced(rows_[i], *now)) break;
+    kept = i;
+  }
+  if (kept == rows_.size() || rows_[kept].number == INT64_MIN) return std::nullopt;
+  const int64_t before = rows_[kept].number - 1;
+  rows_.resize(kept);
+  return newest().value_or(before);
+}
+
 void LastRows::update(const LastRows& present) {
   std::map<int64_t, RowHashes> all;
   for (const Row& row : rows_) all[row.number] = row.hashes;

@@ -2,7 +2,7 @@
 // numbers can pass the offset again before the next poll. Only the other content under the same numbers shows that. Pure.
 //
 // An update also changes the content, but it rarely changes every value that distinguishes a row from its neighbours.
-// If it does, the task stops as it would after a refill, and the user decides.
+// If it does in several rows, the task stops as it would after a refill. If only in the newest, these are read again.
 #pragma once
 
 #include <array>
@@ -40,6 +40,9 @@ class LastRows {
   /// `present` has the rows that are now in the same range of numbers. A restore can replace a single row, but it
   /// restarts the server. Without a restart, all rows that still exist must differ, and there must be several.
   bool are_replaced_by(const LastRows& present, bool has_restarted) const;
+  /// Forgets the newest rows as far as `present` has others under their numbers, as when a table gives the number of a
+  /// deleted row to a new one. Returns the number after which to read, if there were any.
+  std::optional<int64_t> drop_replaced(const LastRows& present);
   /// Takes the present values, so that updates do not add up. A deleted row stays, because its number must not return.
   void update(const LastRows& present);
 

@@ -202,15 +202,15 @@ class JdbcSourceTask final : public connect::SourceTask {
     }
     if (is_reading_) return {};
     due_.pop_front();
-    return check_late_rows(reader);
+    return check_late_rows(reader, batch);
   }
 
   /// Counting takes at most a twentieth of the time, because a table can be large or lack an index.
-  Status check_late_rows(TableReader& reader) {
+  Status check_late_rows(TableReader& reader, connect::SourceBatch& batch) {
     constexpr int64_t kPauseFactor = 20;
     if (settings_.transaction_wait_ms_max == 0 || !counts_in_this_round_) return {};
     const int64_t began_ms = steady_ms();
-    TRY(reader.check_late_rows());
+    TRY(reader.check_late_rows(batch));
     const int64_t now_ms = steady_ms();
     next_count_ms_ = std::max(next_count_ms_, now_ms) + kPauseFactor * (now_ms - began_ms);
     return {};

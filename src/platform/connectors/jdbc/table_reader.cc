@@ -20,12 +20,18 @@ std::string partition_of(const std::string& full_name) {
   return fmt::format(R"({{"protocol":"1","table":{}}})", json_quoted(full_name));
 }
 
+std::string place_of(const Position& position) {
+  return fmt::format("{}:{}:", position.number.value_or(0),
+                     position.time ? position.time->count(1000).value_or(0) : 0);
+}
+
 }  // namespace
 
 Result<Position> Position::parse(std::string_view json) {
   const Result<serde::Json> object = serde::parse_json(json);
   const auto is_known = [](const auto& member) {
-    if (member.key() == "table_id" || member.key() == "last_rows") return member.value().is_string();
+    if (member.key() == "table_id" || member.key() == "last_rows" || member.key() == "counts")
+      return member.value().is_string();
     return member.value().is_number_integer() &&
            (member.key() == "incrementing" || member.key() == "timestamp" ||
             member.key() == "timestamp_nanos" || member.key() == "server_start" ||
@@ -39,7 +45,7 @@ Result<Position> Position::parse(std::string_view json) {
     return Error(
         ErrorCode::invalid_config,
         "an offset may have only the integers incrementing, timestamp, timestamp_nanos, server_start, "
-        "exact_times and replaced_up_to, and the texts table_id and last_rows");
+        "exact_times and replaced_up_to, and the texts table_id, last_rows and counts");
   Position position{
       .number = serde::integer_member(*object, "incrementing"),
       .table_id = serde::text_member(*object, "table_id"),
@@ -56,6 +62,15 @@ Result<Position> Position::parse(std::string_view json) {
       return Error(ErrorCode::invalid_config,
                    "timestamp_nanos is the fraction of the second, from 0 to 999999999");
   }
+  const std::string counts = serde::text_member(*object, "counts");
+  if (std::string_view rest = counts;
+      take_prefix(rest, place_of(position))) {  // unless a user has moved the offset
+    const auto next = [&](int64_t least) {
+      return parse_integer(take_until(rest, ':'), least, INT64_MAX / 2);
+    };
+    const auto start = next(INT64_MIN / 2), recent = next(0), all = next(0);
+    if (start && recent && all) position.counts = {*start, *recent, *all};
+  }
   return position;
 }
 
@@ -70,6 +85,9 @@ std::string Position::json() const {
     members += fmt::format(R"(,"last_rows":"{}")", last_rows.text());
     if (server_start != 0) members += fmt::format(R"(,"server_start":{})", server_start);
   }
+  if (!members.empty() && counts)
+    members += fmt::format(R"(,"counts":"{}{}:{}:{}")", place_of(*this), counts->recent_start, counts->recent,
+                           counts->all);
   if (!members.empty() && exact_times) members += R"(,"exact_times":1)";
   return "{" + members + "}";
 }
@@ -246,53 +264,82 @@ Status TableReader::check_last_rows(int64_t server_start, connect::SourceBatch& 
     if (const auto number = parse_integer(row.back().value_or(""))) present.add(*number, hasher.hash(row));
   }
   if (earlier.are_replaced_by(present, has_restarted)) return replaced(*earlier.newest());
-  earlier.update(present);
+  // The counters of the other products do not go back while they run, so there such a row was updated.
+  const bool reuses_numbers = settings_.login.address.product == database::Product::sqlite;
+  if (const std::optional<int64_t> after = reuses_numbers ? earlier.drop_replaced(present) : std::nullopt)
+    position_.number = after;
+  else
+    earlier.update(present);
   add_offset(batch);
   return {};
 }
 
-std::optional<TableReader::Range> TableReader::recent_range() const {
+std::optional<int64_t> TableReader::recent_start() const {
   constexpr int64_t kRecentSeconds = 3600, kRecentNumbers = 100'000;
+  if (settings_.by_time)
+    return position_.time ? std::optional(position_.time->seconds - kRecentSeconds) : std::nullopt;
+  if (!position_.number || position_.number == settings_.initial_number) return std::nullopt;
+  return std::max(*position_.number, INT64_MIN + kRecentNumbers + 1) - kRecentNumbers;
+}
+
+Result<int64_t> TableReader::count_rows(std::optional<int64_t> start) {
+  std::string sql;
   if (settings_.by_time) {
-    if (!position_.time) return std::nullopt;
-    const serde::Time start{position_.time->seconds - kRecentSeconds, 0};
     const std::string last = connection_.timestamp_literal(*position_.time, is_zoned_);
-    std::string sql = fmt::format("{0} > {1} AND {0} <= {2}", time_expression_,
-                                  connection_.timestamp_literal(start, is_zoned_), last);
+    sql = fmt::format("{} <= {}", time_expression_, last);
+    if (start)
+      sql += fmt::format(" AND {} > {}", time_expression_,
+                         connection_.timestamp_literal({*start, 0}, is_zoned_));
     if (settings_.by_number && position_.number)
       sql += fmt::format(" AND ({} < {} OR {} <= {})", time_expression_, last, number_column_,
                          *position_.number);
-    return Range{std::move(sql), offset_of({.time = start, .exact_times = position_.exact_times})};
+  } else {
+    sql = fmt::format("{} <= {}", number_column_, *position_.number);
+    if (start) sql += fmt::format(" AND {} > {}", number_column_, *start);
   }
-  if (!position_.number || position_.number == settings_.initial_number) return std::nullopt;
-  const int64_t start = std::max(*position_.number, INT64_MIN + kRecentNumbers + 1) - kRecentNumbers;
-  return Range{fmt::format("{0} > {1} AND {0} <= {2}", number_column_, start, *position_.number),
-               offset_of({.number = start, .exact_times = position_.exact_times})};
-}
-
-Result<int64_t> TableReader::count_rows(const Range& range) {
   TRY_ASSIGN(const database::Rows rows,
-             connection_.query(fmt::format("SELECT COUNT(*) FROM {} WHERE {}", source_, range.condition), 1));
+             connection_.query(fmt::format("SELECT COUNT(*) FROM {} WHERE {}", source_, sql), 1));
   return rows.empty() ? 0 : parse_integer(rows[0][0], 0).value_or(0);
 }
 
-Status TableReader::check_late_rows() {
-  std::optional<Range> present = recent_range();
-  if (!present) return {};
-  // The new range is counted first, so that a row which arrives between the two statements is in the second count.
-  TRY_ASSIGN(present->rows, count_rows(*present));
-  const std::optional<Range> earlier = std::exchange(counted_, present);
-  if (!earlier) return {};
-  TRY_ASSIGN(const int64_t rows, earlier->condition == present->condition ? Result<int64_t>(present->rows)
-                                                                          : count_rows(*earlier));
-  if (rows <= earlier->rows) return {};
+Error TableReader::late_row(std::optional<int64_t> start) const {
+  Position from{.exact_times = position_.exact_times};
+  if (start && settings_.by_time) from.time = serde::Time{*start, 0};
+  if (start && !settings_.by_time) from.number = start;
   return Error(
       ErrorCode::offset_out_of_range,
-      fmt::format("a row has appeared before the offset, where no poll would read it. {}, or use change data "
-                  "capture. Then set the offset to {}, which also repeats the rows after it",
-                  settings_.by_time ? "If the application sets the times, raise timestamp.delay.interval.ms"
-                                    : "Let the database give out the numbers, from a sequence without CACHE",
-                  earlier->start));
+      fmt::format(
+          "a row has appeared before the offset, where no poll would read it. {}, or use change data "
+          "capture. Then {}",
+          settings_.by_time ? "If the application sets the times, raise timestamp.delay.interval.ms"
+                            : "Let the database give out the numbers, from a sequence without CACHE",
+          start ? fmt::format("set the offset to {}, which also repeats the rows after it", offset_of(from))
+                : "reset the offsets, which repeats all rows"));
+}
+
+Status TableReader::check_late_rows(connect::SourceBatch& batch) {
+  constexpr int64_t kCountedRowsMax = 10'000'000;
+  const std::optional<int64_t> start = recent_start();
+  if (!start) return {};
+  const std::optional<Position::Counts> earlier = position_.counts;
+  // The new range is counted first, so that a row which arrives between the statements is in a count that is compared.
+  Position::Counts present{.recent_start = *start};
+  TRY_ASSIGN(present.recent, count_rows(start));
+  if (earlier) {
+    TRY_ASSIGN(const int64_t rows,
+               earlier->recent_start == *start ? present.recent : count_rows(earlier->recent_start));
+    if (rows > earlier->recent) return late_row(earlier->recent_start);
+  }
+  TRY_ASSIGN(present.all,
+             earlier && earlier->all > kCountedRowsMax ? earlier->all : count_rows(std::nullopt));
+  if (earlier && present.all > earlier->all) {
+    // It may have come after the first count, and then fewer rows have to be repeated.
+    TRY_ASSIGN(const int64_t rows, count_rows(start));
+    return late_row(rows > present.recent ? start : std::nullopt);
+  }
+  position_.counts = present;
+  add_offset(batch);
+  return {};
 }
 
 Result<std::vector<std::string>> TableReader::key_columns() {
@@ -451,6 +498,7 @@ Result<bool> TableReader::read(connect::SourceBatch& batch) {
                decoder_->decode(float_indexes_.empty() ? row : std::span<const database::Cell>(cells_),
                                 batch.arena));
     TRY(advance(row));
+    if (position_.counts) ++position_.counts->recent, ++position_.counts->all;
     if (settings_.by_number && !settings_.by_time)
       position_.last_rows.add(*position_.number, hasher_.hash(row));
     batch.records.push_back({.topic = topic_, .value = value});

@@ -20,6 +20,13 @@ struct Position {
   std::optional<int64_t> replaced_up_to{};
   /// False if the topic began with times in milliseconds. Its readers would not notice another unit.
   bool exact_times = false;
+  /// At most so many rows lie up to this position: those that were last counted, and those that were read since.
+  struct Counts {
+    int64_t recent_start = 0;  ///< a number, or the seconds of a time as the column has it
+    int64_t recent = 0;        ///< after `recent_start`
+    int64_t all = 0;           ///< only an estimate once it is too high to count
+  };
+  std::optional<Counts> counts{};
 
   /// Error: invalid_config.
   static Result<Position> parse(std::string_view json);
@@ -42,9 +49,10 @@ class TableReader {
   /// directly before start(). `server_start` is Connection::start_time(). Error: offset_out_of_range if they differ.
   Status check_last_rows(int64_t server_start, connect::SourceBatch& batch);
 
-  /// Counts the rows shortly before the position, and compares that with the last call. The horizon covers only numbers
+  /// Counts the rows before the position, in a large table only the recent ones, and compares that with Position::counts.
+  /// The horizon covers only numbers
   /// and times that the database gives out in order. Error: offset_out_of_range if a row has appeared among them.
-  Status check_late_rows();
+  Status check_late_rows(connect::SourceBatch& batch);
 
   /// In the incrementing mode, notes the highest number that is visible.
   Status mark();
@@ -74,16 +82,11 @@ class TableReader {
     int64_t time_ms = 0;
   };
 
-  /// The rows between two positions.
-  struct Range {
-    std::string condition;
-    std::string start;  // as an offset
-    int64_t rows = 0;
-  };
-
-  /// Nothing if no row has been read.
-  std::optional<Range> recent_range() const;
-  Result<int64_t> count_rows(const Range& range);
+  /// For Position::Counts. Nothing if no row has been read.
+  std::optional<int64_t> recent_start() const;
+  /// The rows up to the position, and after `start` if there is one.
+  Result<int64_t> count_rows(std::optional<int64_t> start);
+  Error late_row(std::optional<int64_t> start) const;
   std::string offset_of(Position position) const;
   Result<std::string> find_number_column(std::span<const database::Column> columns);
   Result<std::string> find_time_expression(std::span<const database::Column> columns) const;
@@ -122,7 +125,6 @@ class TableReader {
   std::optional<Mark> pending_;      // the oldest mark that the horizon has not passed
   std::optional<int64_t> complete_;  // no row up to this number can still appear
   int64_t lag_ = 0;
-  std::optional<Range> counted_;  // at the last check_late_rows()
   std::optional<RowDecoder> decoder_;
   RowHasher hasher_;
   std::vector<std::string> floats_;    // the names of the columns that are selected twice

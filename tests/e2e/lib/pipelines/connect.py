@@ -50,7 +50,7 @@ class Connect(Http):
     @staticmethod
     def without_own(offsets):
         """Without the members by which Millrace recognizes a replaced file or table."""
-        own = ("head", "inode", "table_id", "last_rows", "server_start", "exact_times")
+        own = ("head", "inode", "table_id", "last_rows", "server_start", "exact_times", "counts")
         return [{**e, "offset": {k: v for k, v in e["offset"].items() if k not in own}} for e in offsets]
 
     def kafka_offsets(self, name):
