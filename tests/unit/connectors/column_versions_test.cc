@@ -20,10 +20,10 @@ TEST_CASE("only a column that was altered together with a rewrite has other valu
   CHECK(column_change(before, "id:1:6:t:t:,v:2:5:f:f:", true) == ColumnChange::keys);
 }
 
-TEST_CASE("a new column counts if the rows of a table with a key get a value in it") {
+TEST_CASE("a new column counts if the rows get a value in it") {
   CHECK(column_change("id:1:5:t:t:", "id:1:5:t:t:,v:2:6:f:f:") == ColumnChange::none);
   CHECK(column_change("id:1:5:t:t:", "id:1:5:t:t:,v:2:6:f:t:") == ColumnChange::values);
-  CHECK(column_change("id:1:5:f:t:", "id:1:5:f:t:,v:2:6:f:t:") == ColumnChange::none);
+  CHECK(column_change("id:1:5:f:t:", "id:1:5:f:t:,v:2:6:f:t:") == ColumnChange::keys);
   CHECK(column_change("id:1:5:t:t:,v:2:5:f:t:", "id:1:5:t:t:,renamed:2:6:f:t:") == ColumnChange::values);
   CHECK(column_change("id:1:5:t:t:,v:2:5:f:t:", "renamed:1:6:t:t:,v:2:5:f:t:") == ColumnChange::keys);
 }

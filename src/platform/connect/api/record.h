@@ -100,7 +100,8 @@ struct Record {
   Datum key{};
   Datum value{};
   std::span<const Header> headers{};
-  Origin origin{};  ///< null in a source
+  Origin origin{};             ///< null in a source
+  bool lacks_old_row = false;  ///< a source's update or delete whose `before` has at most the row's key
 };
 
 /// `count` empty headers in the arena, to be filled.

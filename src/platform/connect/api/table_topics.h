@@ -30,6 +30,8 @@ class TableTopics {
     bool lacks_rows = false;        ///< retention had deleted records before this call turned it off
     /// No tombstone can ever name a row: the records have no key, or their content chooses their topic.
     bool hides_keys = false;
+    bool keeps_topic =
+        false;  ///< no transform sends the records elsewhere, so their topic has no other table
   };
   struct Removal {
     const TableTopic& table;

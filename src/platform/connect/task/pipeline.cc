@@ -143,21 +143,32 @@ Status Pipeline::convert(const client::TopicPartition& where, const client::Fetc
 
 Result<bool> Pipeline::write(Record& record, serde::Arena& arena, client::RecordView& out) {
   TRY_ASSIGN(const bool kept, transform(record, arena));
-  if (!kept) return false;
-  const auto encode = [&](Converter& converter, Converter::Role role, Datum datum, Bytes& buffer,
-                          record::OptionalBytes& bytes) -> Status {
+  if (kept) TRY(encode(record, arena, out));
+  return kept;
+}
+
+Result<bool> Pipeline::write_key(Record& record, serde::Arena& arena, client::RecordView& out) {
+  TRY_ASSIGN(const bool kept, transform(record, arena));
+  record.value = {};
+  if (kept) TRY(encode(record, arena, out));
+  return kept;
+}
+
+Status Pipeline::encode(const Record& record, serde::Arena& arena, client::RecordView& out) {
+  const auto encode_part = [&](Converter& converter, Converter::Role role, Datum datum, Bytes& buffer,
+                               record::OptionalBytes& bytes) -> Status {
     buffer.clear();
     Result<bool> present = converter.write(record.topic, datum, buffer);
     if (!present.ok()) return failed(role, present.release_error());
     bytes = *present ? record::OptionalBytes(buffer) : std::nullopt;
     return {};
   };
-  TRY(encode(*key_, Converter::Role::key, record.key, key_bytes_, out.key));
-  TRY(encode(*value_, Converter::Role::value, record.value, value_bytes_, out.value));
+  TRY(encode_part(*key_, Converter::Role::key, record.key, key_bytes_, out.key));
+  TRY(encode_part(*value_, Converter::Role::value, record.value, value_bytes_, out.value));
   headers_.clear();
   for (const Header& header : record.headers) {
     record::OptionalBytes value;
-    TRY(encode(*header_, Converter::Role::header, header.datum, header_bytes_, value));
+    TRY(encode_part(*header_, Converter::Role::header, header.datum, header_bytes_, value));
     if (value) value = arena.bytes(*value).as_bytes();
     headers_.push_back({as_bytes(header.name), value});
   }
@@ -165,7 +176,7 @@ Result<bool> Pipeline::write(Record& record, serde::Arena& arena, client::Record
   out.partition = record.partition;
   out.headers = headers_;
   out.timestamp_ms = record.timestamp_ms.value_or(-1);
-  return true;
+  return {};
 }
 
 Status Pipeline::tolerate(Stage stage, const Error& why, std::string_view which, record::OptionalBytes key,

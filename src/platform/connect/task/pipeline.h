@@ -28,7 +28,9 @@ class Pipeline {
                  serde::Arena& arena, Record& out);
   /// For a source: transforms and converts. The result is valid until the next call. False: as above.
   Result<bool> write(Record& record, serde::Arena& arena, client::RecordView& out);
-  /// Of the last error of these three.
+  /// As write(), for a tombstone in the place of the record.
+  Result<bool> write_key(Record& record, serde::Arena& arena, client::RecordView& out);
+  /// Of the last error of these four.
   Stage stage() const { return stage_; }
 
   struct Route {
@@ -54,6 +56,8 @@ class Pipeline {
   };
 
   Result<bool> transform(Record& record, serde::Arena& arena);
+  /// The second half of write().
+  Status encode(const Record& record, serde::Arena& arena, client::RecordView& out);
   /// For a record that the step's predicate has passed over. Error: invalid_config, if the step hides data and its
   /// predicate can select nothing that has such data.
   static Status check_spared(const Step& step, const Record& record);

@@ -229,8 +229,14 @@ class SourceRun final : public Run {
     for (Record& record : batch_.records) {
       client::RecordView view{};
       const std::string_view own_topic = record.topic;
+      TRY_ASSIGN(const auto former, tables_.former_place(record, batch_.arena));
       const Result<bool> kept = pipeline_.write(record, batch_.arena, view);
       if (kept.ok() && !*kept) continue;  // a transform has dropped it
+      if (kept.ok() && former && former->topic != view.topic) {
+        TRY(tables_.note_destination(own_topic, former->topic));
+        TRY(writer_.add({.topic = former->topic, .key = as_bytes(former->key)}));
+        ++written;
+      }
       if (kept.ok() && view.topic != used_topic) TRY(tables_.note_destination(own_topic, view.topic));
       const Status added = kept.ok() ? writer_.add(view) : kept.error();
       if (added.ok()) {

@@ -4,6 +4,7 @@
 #include "base/strings/topic_name.h"
 #include "client/admin/configs.h"
 #include "client/offsets.h"
+#include "platform/connect/transforms/change_event.h"
 
 namespace millrace::connect {
 namespace {
@@ -82,10 +83,13 @@ Result<TableTopics::Facts> TableTopicKeeper::declare(const TableTopic& table) {
     return known->second.facts;
   const Pipeline::Route route = output_.pipeline.route(table.topic);
   const bool hides_keys = table.key_fields == 0 || routes_by_content();
+  // Without its envelope, a truncation cannot be written.
+  const bool unwraps = has_transform(".ExtractNewRecordState") || has_transform(".UnwrapFromEnvelope");
   Facts facts{.is_table = true,
               .takes_tombstones = !hides_keys && route.keeps_tombstones,
               .gets_every_row = !has_transform("Filter"),
-              .hides_keys = hides_keys};
+              .hides_keys = hides_keys,
+              .keeps_topic = route.topic == table.topic && !routes_by_content() && !unwraps};
   Target& target = targets_[route.topic];
   target.keeping = std::max(target.keeping, keeping_for(table));
   target.sources.insert(table.topic);
@@ -104,6 +108,60 @@ Status TableTopicKeeper::note_destination(std::string_view source, std::string_v
   TRY(adjust(std::string(topic), Keeping::everything));
   targets_.emplace(topic, Target{.keeping = Keeping::everything});
   return {};
+}
+
+Result<std::optional<TableTopicKeeper::FormerPlace>> TableTopicKeeper::former_place(const Record& record,
+                                                                                    serde::Arena& arena) {
+  const std::optional<FormerPlace> none;
+  if (!routes_by_content_ || record.key.value.is_null() || record.value.value.is_null() ||
+      !declared_.contains(record.topic))
+    return none;
+  const std::optional<transforms::Envelope> envelope = transforms::Envelope::of(record.value.schema);
+  const std::string_view operation = envelope ? envelope->operation(record.value.value) : "";
+  if (operation != "u" && operation != "d") return none;
+
+  // A row takes the way of an update to its own values.
+  const auto place_of = [&](serde::Value row) -> Result<std::optional<FormerPlace>> {
+    const std::span<serde::Value> event = arena.copy(record.value.value.items());
+    event[envelope->after] = event[envelope->before] = row;
+    event[envelope->op] = serde::Value::string("u");
+    Record update = record;
+    update.value.value = serde::Value::record(event);
+    client::RecordView view{};
+    const Result<bool> kept = output_.pipeline.write_key(update, arena, view);
+    if (!kept.ok() && kept.code() != ErrorCode::invalid_record) return kept.error();
+    if (!kept.ok() || !*kept || !view.key) return none;
+    return std::optional(FormerPlace{std::string(view.topic), std::string(as_text(*view.key))});
+  };
+  if (!record.lacks_old_row) return place_of(record.value.value[envelope->before]);
+
+  // Of a row that the log omits, only the key is known.
+  const auto is_routed = [this](const std::optional<FormerPlace>& place) {
+    const auto own = place ? targets_.find(place->topic) : targets_.end();
+    return place && (own == targets_.end() || own->second.sources.empty());
+  };
+  const std::vector<serde::Field>& columns = envelope->row->non_null().fields;
+  const std::span<serde::Value> row = arena.values(columns.size());
+  for (size_t i = 0; i < row.size(); ++i)
+    row[i] = member_of(record.key, columns[i].name).value_or(Datum()).value;
+  TRY_ASSIGN(std::optional<FormerPlace> by_key, place_of(serde::Value::record(row)));
+  if (is_routed(by_key)) return by_key;
+  // A row with values shows whether the routing applies to this table at all.
+  const serde::Value after = record.value.value[envelope->after];
+  for (size_t i = 0; i < row.size(); ++i) {
+    if (row[i].is_null() && !after.is_null()) row[i] = after[i];
+    if (row[i].is_null() && columns[i].schema->non_null().type == serde::Type::string)
+      row[i] = serde::Value::string("unknown");
+  }
+  TRY_ASSIGN(const std::optional<FormerPlace> by_values, place_of(serde::Value::record(row)));
+  if (is_routed(by_values))
+    return Error(
+        ErrorCode::invalid_config,
+        fmt::format("a row of {} was changed, and the log does not have the old value that chose its topic, "
+                    "so the row could stay there. Give the table and its partitions REPLICA IDENTITY FULL, "
+                    "refill the topics, and reset the offsets. {}",
+                    record.topic, how_to_set_offsets(output_.context.connector())));
+  return none;
 }
 
 Result<bool> TableTopicKeeper::adjust(const std::string& topic, Keeping keeping) {

@@ -8,13 +8,23 @@ namespace millrace::connect {
 class TableTopicKeeper final : public TableTopics {
  public:
   /// What `output` refers to must outlive the object.
-  explicit TableTopicKeeper(SourceOutput output) : output_(std::move(output)) {}
+  explicit TableTopicKeeper(SourceOutput output)
+      : output_(std::move(output)), routes_by_content_(routes_by_content()) {}
 
   /// Adds the settings that keep every row, if the topic is that of a table and the user has chosen no limit.
   client::NewTopic completed(client::NewTopic topic) const;
 
   /// Call it before a record of the topic `source` is written to `topic`. Errors: as declare().
   Status note_destination(std::string_view source, std::string_view topic);
+
+  /// Where the transforms have sent the row that an update or a delete replaces, and its key there.
+  struct FormerPlace {
+    std::string topic;
+    std::string key;
+  };
+  /// Nothing unless the content of a row chooses its topic. Call it before the record passes the transforms. Errors: those
+  /// of the pipeline, and invalid_config if the event does not show the row.
+  Result<std::optional<FormerPlace>> former_place(const Record& record, serde::Arena& arena);
 
   Result<Facts> declare(const TableTopic& table) override;
   Result<std::map<std::string, std::string>> identities() override;
@@ -45,6 +55,7 @@ class TableTopicKeeper final : public TableTopics {
   Result<bool> adjust_if_allowed(const std::string& topic, Keeping keeping);
 
   const SourceOutput output_;
+  const bool routes_by_content_;
   std::map<std::string, Declaration, std::less<>> declared_;  // by the topic before the transforms
   std::map<std::string, Target, std::less<>> targets_;        // by the topic after them
 };

@@ -116,6 +116,11 @@ class ExtractNewRecordState final : public Transform {
     for (size_t i = 0; i < headers.size(); ++i)
       headers[i] = {headers_[i].name, {plan->headers[i].schema, plan->headers[i].in(event)}};
     const Value row = event[is_delete ? plan->envelope->before : plan->envelope->after];
+    if (plan->topic_field && record.origin.where != nullptr && leaves_topic(*plan, event, record.key))
+      return wrong_setting(
+          "route.by.field",
+          "the row may have had another value, and would stay in that target. Route the rows in the "
+          "source connector, which deletes them from their former topic");
     if (plan->topic_field && !row.is_null() && !row[*plan->topic_field].is_null())
       TRY(route(record, row[*plan->topic_field].as_string(), arena));
     // Without a schema, too: with one, JsonConverter would write `null`, and compaction would keep the key.
@@ -178,6 +183,16 @@ class ExtractNewRecordState final : public Transform {
     if (required(*row.fields[*plan.topic_field].schema).type != Type::string)
       return bad_record("route.by.field: {} is not a string", topic_field_);
     return plan;
+  }
+
+  /// In a sink, where one record cannot become two. PostgreSQL may log only the key of the old row.
+  bool leaves_topic(const Plan& plan, Value event, Datum key) const {
+    const std::string_view operation = plan.envelope->operation(event);
+    if ((operation != "u" && operation != "d") || member_of(key, topic_field_)) return false;
+    const Value before = event[plan.envelope->before], after = event[plan.envelope->after];
+    if (before.is_null()) return true;
+    const Value former = before[*plan.topic_field];
+    return after.is_null() ? former.is_null() : former != after[*plan.topic_field];
   }
 
   Value extended(const Plan& plan, Value event, Value row, bool is_delete, Arena& arena) const {

@@ -158,6 +158,8 @@ Result<database::Connection*> Backfill::reader() {
 
 void Backfill::follow(const Table& table, const Change* change, bool is_recorded) {
   if (chunk_) chunk_->follow(table, change, is_recorded);
+  if (overlapping_ && !blocking_ && is_recorded && table.shape.name.text() == overlapping_->text())
+    has_overlapped_ = true;
   if (!table.is_signal_table || !obeys_table_ || recorder_.is_replaying() || change == nullptr ||
       change->operation != Change::Operation::insert)
     return;
@@ -349,8 +351,14 @@ Status Backfill::look_for_new_tables() {
 
 Status Backfill::begin_batch() {
   if (std::exchange(wants_topic_ends_, false) && !queue_.empty()) {
-    TRY_ASSIGN(queue_.front().topic_ends, survey_.topic_ends(queue_.front().name));
-    queue_.front().has_lost_rows = false;
+    TableRead& first = queue_.front();
+    TRY_ASSIGN(std::string ends, survey_.topic_ends(first.name));
+    if (survey_.is_keyless(first.name)) {
+      first.empties_copies = !ends.empty();
+    } else {
+      first.topic_ends = std::move(ends);
+      first.has_lost_rows = false;
+    }
   }
   if (queue_.empty() || !queue_.front().is_read) return {};
   TableRead& read = queue_.front();
@@ -370,6 +378,8 @@ Status Backfill::begin_batch() {
 Status Backfill::step() {
   emitted_.reset();
   if (blocking_) return unless_filter_is_wrong(continue_blocking());
+  TRY_ASSIGN(const bool has_passed, pass_overlap());
+  if (!has_passed) return {};
   TRY(receive_signals());
   TRY(look_for_new_tables());
   if (chunk_ && chunk_->is_stale()) chunk_.reset();
@@ -413,6 +423,10 @@ Status Backfill::read_chunk() {
   // Only now has the stream passed all changes that precede the snapshot.
   wants_topic_ends_ = !read.topic_ends && read.cursor.empty() && read.filter.empty() &&
                       survey_.can_find_stale_keys(read.name);
+  if (survey_.is_keyless(read.name)) {
+    wants_topic_ends_ = !read.empties_copies && is_whole(read) && survey_.can_empty_copies(read.name);
+    if (read.empties_copies) read.cursor.clear();
+  }
   if (wants_topic_ends_) return connection->commit();
   if (read.blocks || scan->cursor.empty() || scan->table->shape.key.empty()) {
     // With transaction.boundary=connector, nothing could be committed until the snapshot ends.
@@ -431,6 +445,10 @@ Status Backfill::continue_blocking() {
   ASSERT(!queue_.empty() && !chunk_ && blocking_);
   TRY(log_.keep_alive());
   TRY(blocking_->fill());
+  if (!overlapping_ && survey_.is_keyless(queue_.front().name) && is_whole(queue_.front())) {
+    overlapping_ = queue_.front().name;
+    TRY(mark_end());
+  }
   if (blocking_->is_done()) {
     blocking_.reset();
     end_reading();
@@ -438,6 +456,19 @@ Status Backfill::continue_blocking() {
     queue_.front() = blocking_->current();
   }
   return {};
+}
+
+Result<bool> Backfill::pass_overlap() {
+  if (!overlapping_) return true;
+  if (has_overlapped_)
+    return Error(
+        ErrorCode::invalid_config,
+        fmt::format("{0} has no key and was changed when its snapshot began, so its copies may get a row "
+                    "twice. Give it a key, or run `millrace connect stop {1}`, `millrace connect offsets {1} "
+                    "--reset --yes` and `millrace connect resume {1}` for an exact snapshot",
+                    overlapping_->text(), context_.connector()));
+  if (log_.has_reached_mark()) overlapping_.reset();
+  return !overlapping_;
 }
 
 void Backfill::end_reading() {

@@ -78,6 +78,8 @@ class Backfill {
   Status unless_filter_is_wrong(Status read);
   Status read_chunk();
   Status continue_blocking();
+  /// False until the stream has passed the moment at which `overlapping_` was read.
+  Result<bool> pass_overlap();
   /// The first table of the queue has been read.
   void end_reading();
   void finish_table();
@@ -114,6 +116,9 @@ class Backfill {
   std::unique_ptr<Chunk> chunk_;
   std::unique_ptr<Chunk> emitted_;  // owns values of the latest batch
   std::optional<Snapshot> blocking_;
+  /// A table without a key whose snapshot may already show the changes before the mark, and whether one has come.
+  std::optional<TableName> overlapping_;
+  bool has_overlapped_ = false;
   int64_t estimated_rows_ = 0;  // of the first table of the queue
 };
 

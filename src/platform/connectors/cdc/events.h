@@ -66,6 +66,7 @@ struct Change {
   Row after{};
   /// The columns of `after` that hold a placeholder, because the log does not repeat a large value that has not changed.
   std::span<const size_t> unavailable{};
+  bool is_before_whole = true;  ///< otherwise its columns outside the key have no meaning
 };
 
 /// All errors fail the task.

@@ -198,7 +198,8 @@ std::span<Value> Recorder::add(const Table& table, std::string_view operation, V
   batch_->records.push_back({.topic = topic_,
                              .key = {key.is_null() ? nullptr : table.key_schema, key},
                              .value = {table.envelope_schema, Value::record(envelope)},
-                             .headers = headers});
+                             .headers = headers,
+                             .lacks_old_row = lacks_old_row_ && (operation == "u" || operation == "d")});
   if (operation == "d" && writes_tombstones_) {
     connect::Record tombstone = batch_->records.back();
     tombstone.value = {};
@@ -242,6 +243,7 @@ Status Recorder::change(const Change& change, const Source& where, size_t bytes)
   const Value before = image_of(table, change.before),
               after = image_of(table, change.after, change.unavailable);
   const Value key = key_of(table, change.operation == remove ? change.before : change.after);
+  lacks_old_row_ = change.before.empty() || !change.is_before_whole;
   if (!moves) {
     add(table, operation, key, before, after, source, count_event(table.name, where), headers_);
     return {};

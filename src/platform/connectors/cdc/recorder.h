@@ -127,6 +127,7 @@ class Recorder final : public Events {
   std::string_view topic_;  // the latest, in the batch's arena: a table may not live as long as its records
   int split_batches_ = 0;   // how many in a row have begun inside a transaction
   bool replaying_ = false;
+  bool lacks_old_row_ = false;  // of the latest change
   Transaction transaction_;
   std::vector<Truncation> truncations_;
   Arena truncation_arena_;

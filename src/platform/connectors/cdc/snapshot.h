@@ -53,6 +53,8 @@ struct TableRead {
   /// Where the table's topic ended before the first row. The keys without a later record get tombstones at the end.
   std::optional<std::string> topic_ends{};
   bool is_read = false;  ///< only these tombstones are left
+  /// For a table without a key: whether its topic has records, which a truncation must then cancel. It is not stored.
+  std::optional<bool> empties_copies{};
 };
 
 /// Decodes a row of TableRead::statement(), and adds its size to `bytes`.

@@ -48,6 +48,8 @@ Status Survey::declare(const TableName& table, std::span<const std::string> own_
   TRY_ASSIGN(const connect::TableTopics::Facts facts, topics->declare(topic));
   facts_[table.text()] = facts;
   names_[table.text()] = table;
+  keyless_.erase(table.text());
+  if (facts.is_table && own_key.empty()) keyless_.insert(table.text());
   if (facts.lacks_rows && facts.takes_tombstones) expired_.push_back(table);
   return {};
 }
@@ -79,6 +81,10 @@ bool Survey::can_find_stale_keys(const TableName& table) const {
 bool Survey::hides_keys(const TableName& table) const {
   const auto found = facts_.find(table.text());
   return found != facts_.end() && found->second.hides_keys;
+}
+
+bool Survey::can_empty_copies(const TableName& table) const {
+  return is_keyless(table) && facts_.at(table.text()).keeps_topic && !recorder_.skips('t');
 }
 
 Result<std::string> Survey::topic_ends(const TableName& table) {

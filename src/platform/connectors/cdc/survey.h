@@ -2,6 +2,8 @@
 // hold, and that its topic keeps every row.
 #pragma once
 
+#include <set>
+
 #include "platform/connect/api/table_topics.h"
 #include "platform/connectors/cdc/column_guard.h"
 #include "platform/connectors/cdc/recorder.h"
@@ -31,6 +33,10 @@ class Survey {
   bool can_find_stale_keys(const TableName& table) const;
   /// Whether no record can ever say which rows have left the table; see TableTopics::Facts::hides_keys.
   bool hides_keys(const TableName& table) const;
+  /// Whether the table's records are rows without a key, so that a copy keeps a row that is sent twice.
+  bool is_keyless(const TableName& table) const { return keyless_.contains(table.text()); }
+  /// Whether a snapshot of such a table can begin with a truncation, which removes its earlier rows from the copies.
+  bool can_empty_copies(const TableName& table) const;
   // These three need an empty batch.
   Result<std::string> topic_ends(const TableName& table);
   /// Deletes the keys without a record since `ends`. The result is that of TableTopics::remove_keys().
@@ -51,6 +57,7 @@ class Survey {
   ColumnGuard guard_;
   std::map<std::string, connect::TableTopics::Facts> facts_;  // by table
   std::map<std::string, TableName> names_;
+  std::set<std::string> keyless_;
   std::vector<TableName> expired_;
 };
 

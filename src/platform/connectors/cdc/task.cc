@@ -4,6 +4,9 @@
 // and sees the tables as they are then. The stream still starts at the stored position, so it repeats changes that
 // such rows already show, and ends with the right state. No delete is lost, as it would be with a new position.
 //
+// A table without a key would keep the repeated rows. Such tables are read first, and until they are complete, an
+// interrupted snapshot begins again at a new position, with a truncation of each.
+//
 // A truncation ends its batch, and is stored with that batch's offset. The next batch begins with its tombstones.
 #include <fmt/ranges.h>
 
@@ -122,7 +125,7 @@ class CaptureTask final : public connect::SourceTask {
     return Error(
         ErrorCode::invalid_config,
         fmt::format(
-            "rows may have left {} without a record, and the connector cannot delete them from copies, "
+            "rows may have left {} or changed without a record, and the connector cannot correct its copies, "
             "because the table has no key or a transform routes its rows by their content. Refill the "
             "copies, and run `millrace connect restart {}` to continue",
             fmt::join(names, ", "), context_.connector()));
@@ -221,6 +224,7 @@ class CaptureTask final : public connect::SourceTask {
       return {};
     }
 
+    if (stored) TRY(abandon_if_keyless(captured));
     context_.set_activity("beginning a snapshot");
     std::vector<std::unique_ptr<database::Connection>> readers(scope_.reads ? reader_count_ : 0);
     for (auto& reader : readers) {
@@ -244,11 +248,38 @@ class CaptureTask final : public connect::SourceTask {
       TRY(context_.store({{{partition_, serde::dump_json(snapshot_offset())}}}));
     }
     if (!known_.complete) known_.complete.emplace();
-    if (!offset.contains("snapshot_at")) TRY(log_->announce_snapshot());
     TRY_ASSIGN(std::vector<TableRead> tables, unread_tables(offset));
+    if (!offset.contains("snapshot_at")) TRY(log_->announce_snapshot());
     if (!tables.empty())
       snapshot_.emplace(*log_, *recorder_, std::move(readers), std::move(tables), range_rows_);
     return {};
+  }
+
+  /// For a first snapshot that was interrupted. Fails if it cannot continue; the next task then finds no position.
+  Status abandon_if_keyless(std::span<const TableName> captured) {
+    std::vector<std::string> unread, repeated;
+    KnownTables stored = KnownTables::load(context_, recorder_->prefix());
+    for (const TableName& table : captured) {
+      const bool is_complete = known_.complete && known_.complete->contains(table.text());
+      if (!scope_.includes(table)) continue;
+      if (!survey_->is_keyless(table)) {
+        if (is_complete) stored.stale.insert(table.text());  // the new position skips its deletes
+        continue;
+      }
+      if (!is_complete) unread.push_back(table.text());
+      if (!survey_->can_empty_copies(table)) repeated.push_back(table.text());
+    }
+    if (unread.empty()) return {};
+    TRY(context_.store({{stored.to_offset()}}));
+    TRY(context_.store({{{partition_, ""}}}));
+    if (repeated.empty())
+      return connect::unavailable(
+          fmt::format("the snapshot begins again, because {} has no key", unread.front()));
+    return Error(
+        ErrorCode::invalid_config,
+        fmt::format("the snapshot was interrupted, and would repeat rows of {}, which has no key. Delete "
+                    "these rows from the topics and the copies, and run `millrace connect restart {}`",
+                    fmt::join(repeated, ", "), context_.connector()));
   }
 
   Status refill_replaced_topics(bool is_start) {
@@ -285,11 +316,19 @@ class CaptureTask final : public connect::SourceTask {
       if (!scope_.includes(table)) note_complete(table);
       if (known_.complete->contains(name)) continue;
       unread.push_back({.name = table, .filter = scope_.statement(table)});
+      if (survey_->is_keyless(table)) {
+        TRY_ASSIGN(const std::string ends,
+                   survey_->can_empty_copies(table) ? survey_->topic_ends(table) : std::string());
+        unread.back().empties_copies = !ends.empty();
+        continue;
+      }
       if (!interrupted || interrupted->name.text() != name || !unread.back().filter.empty()) continue;
       unread.back() = *interrupted;
       unread.back().filter.clear();
       std::rotate(unread.begin(), unread.end() - 1, unread.end());
     }
+    std::ranges::stable_partition(unread,
+                                  [](const TableRead& read) { return read.empties_copies.has_value(); });
     if (!unread.empty())
       snapshot_at_ = offset.contains("snapshot_at") ? unread.front().to_json() : serde::Json::object();
     return unread;

@@ -118,8 +118,10 @@ def test_a_topic_that_the_content_chooses_keeps_every_row(shop):
         ("UPDATE orders SET v = 2", "copy", "would become a second row"),
         ("DELETE FROM orders", "copy", "the record is a delete"),
         ("DROP TABLE orders; CREATE TABLE orders (v int); {full}; INSERT INTO orders VALUES (2)", "shop", "has no key"),
+        ("ALTER TABLE orders RENAME COLUMN v TO w", "shop", "has no key"),
+        ("ALTER TABLE orders ADD w int DEFAULT 5", "shop", "has no key"),
     ],
-    ids=["update", "delete", "replaced"],
+    ids=["update", "delete", "replaced", "renamed column", "filled column"],
 )
 def test_the_copy_of_a_table_without_a_key_is_equal_or_has_stopped(shop, change, failing, reason):
     full = "ALTER TABLE orders REPLICA IDENTITY FULL" if shop.is_postgres else "DO 1"
@@ -130,6 +132,79 @@ def test_the_copy_of_a_table_without_a_key_is_equal_or_has_stopped(shop, change,
     shop.assert_equal()
     shop.run(change.format(full=full))
     assert reason in shop.failure(failing)
+
+
+@on_both
+@pytest.mark.parametrize(
+    "router",
+    [
+        {"transforms.unwrap.route.by.field": "target"},
+        {"transforms": "unwrap,to", "transforms.to.type": "ExtractTopic$Value", "transforms.to.field": "target"},
+    ],
+    ids=["route.by.field", "ExtractTopic"],
+)
+def test_a_row_that_moves_leaves_its_former_topic(shop, router):
+    full = "ALTER TABLE orders REPLICA IDENTITY FULL" if shop.is_postgres else "DO 1"
+    shop.run(f"CREATE TABLE orders (id int PRIMARY KEY, target text, v int); {full}")
+    shop.run("INSERT INTO orders VALUES (1, 'north', 0), (2, 'north', 0)")
+    shop.start_source(UNWRAP | router | ({} if shop.is_postgres else {"include.schema.changes": "false"}))
+    shop.worker.await_task("shop", says="streaming")
+    shop.run("UPDATE orders SET v = 1; UPDATE orders SET target = 'south' WHERE id = 2")
+    assert_becomes(lambda: (live_keys(shop, "north"), live_keys(shop, "south")), ([(1,)], [(2,)]), "the keys")
+    assert sum(message.value() is None for message in consume(shop.node.bootstrap, "north")) == 1
+
+
+@on_postgres
+@pytest.mark.parametrize("change", ["UPDATE orders SET target = 'south'", "DELETE FROM orders"], ids=["update", "delete"])
+@pytest.mark.parametrize("router", ["shop", "copy"])
+def test_a_row_whose_former_topic_is_unknown_stops_the_task(shop, change, router):
+    shop.run("CREATE TABLE orders (id int PRIMARY KEY, target text); INSERT INTO orders VALUES (1, 'north')")
+    routing = UNWRAP | {"transforms.unwrap.route.by.field": "target"}
+    shop.start(routing) if router == "shop" else shop.start(sink=routing | {"collection.name.format": "${topic}"})
+    shop.run(change)
+    assert {"shop": "REPLICA IDENTITY FULL", "copy": "Route the rows in the source"}[router] in shop.failure(router)
+
+
+@on_postgres
+def test_routing_needs_no_old_rows_of_a_table_that_it_does_not_apply_to(shop):
+    shop.run("CREATE TABLE orders (id int PRIMARY KEY, note text); INSERT INTO orders VALUES (1, 'a'), (2, 'b')")
+    shop.start_source(UNWRAP | {"transforms.unwrap.route.by.field": "target"})
+    shop.worker.await_task("shop", says="streaming")
+    shop.run("UPDATE orders SET note = 'c'; DELETE FROM orders WHERE id = 2")
+    shop.worker.wait("shop", lambda: len(shop.messages()) >= 5)
+
+
+@on_both
+def test_a_repeated_snapshot_leaves_no_row_twice_in_a_copy_without_a_key(shop):
+    full = "ALTER TABLE orders REPLICA IDENTITY FULL" if shop.is_postgres else "DO 1"
+    shop.run(f"CREATE TABLE orders (v int); {full}; INSERT INTO orders VALUES (7), (7)")
+    shop.start(sink={"insert.mode": "insert", "primary.key.mode": "none"})
+    shop.assert_equal()
+
+    # These are the offsets of a first snapshot that has ended after its last row.
+    shop.stop_source()
+    entries = shop.worker.offsets("shop")
+    for entry in entries:
+        if entry["partition"] == {"server": "shop"}:
+            entry["offset"] |= {"snapshot": "INITIAL", "snapshot_completed": False, "snapshot_at": "{}"}
+        elif entry["partition"].get("subject") == "snapshots":
+            entry["offset"]["complete"] = "[]"
+    shop.worker.expect((200,), "PATCH", "/connectors/shop/offsets", {"offsets": entries})
+    shop.run("INSERT INTO orders VALUES (8)")
+    shop.worker.set_state("shop", "resume")
+    shop.worker.await_task("shop", says="streaming")
+    shop.run("INSERT INTO orders VALUES (9)")
+    shop.assert_equal()
+
+    before = len(shop.messages())
+    shop.start_source({"snapshot.mode": "always"})
+    shop.worker.wait("shop", lambda: len(shop.messages()) >= before + 5)
+    shop.worker.await_task("shop", says="streaming")
+    shop.stop_source()
+    shop.run("INSERT INTO orders VALUES (10)")
+    shop.start_source()
+    shop.worker.set_state("shop", "resume")
+    shop.assert_equal()
 
 
 @on_postgres

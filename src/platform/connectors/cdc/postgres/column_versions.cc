@@ -52,11 +52,14 @@ ColumnVersions::Change ColumnVersions::since(const ColumnVersions& earlier, bool
     const bool is_altered = before == nullptr || before->altered_xid != column.altered_xid;
     const bool is_replaced = before != nullptr && before->number != column.number;
     const bool has_renamed_label = before != nullptr && !column.labels.starts_with(before->labels);
-    // A constant default needs no rewrite. Without a key, a snapshot would only repeat the rows.
-    if (column.is_filled && !key.empty() && !earlier_numbers.contains(column.number)) change = Change::values;
+    // A constant default needs no rewrite.
+    if (column.is_filled && !earlier_numbers.contains(column.number)) {
+      if (key.empty()) return Change::keys;
+      change = Change::values;
+    }
     // keep_dropped() has left no transaction with a name that had gone.
-    const bool is_renamed = !key.empty() && earlier_numbers.contains(column.number) &&
-                            (before == nullptr || before->altered_xid.empty());
+    const bool is_renamed =
+        earlier_numbers.contains(column.number) && (before == nullptr || before->altered_xid.empty());
     if (!(is_altered && is_rewritten) && !is_replaced && !has_renamed_label && !is_renamed) continue;
     if (column.is_key || key.empty()) return Change::keys;
     change = Change::values;

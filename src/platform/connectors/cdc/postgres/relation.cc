@@ -150,7 +150,8 @@ Status Relation::emit(const Message& message, uint32_t xid, const Source& source
       return events.change({update, *decoder_.table(), {}, other}, source, bytes);
     }
   }
-  return events.change({operation, *decoder_.table(), before, after, unavailable_}, source, bytes);
+  return events.change({operation, *decoder_.table(), before, after, unavailable_, message.is_before_whole},
+                       source, bytes);
 }
 
 Status Relation::note_unknown_key(uint32_t xid) {

@@ -411,7 +411,7 @@ class FollowingCatalog final : public Catalog {
                              can_hide_drift(old, statement.changes);
     const bool reuses_name = reuses_column_name(statement, old, *now);
     // Copies need the values under the new name.
-    const bool renames = now->key() != nullptr && !renamed_columns(statement.changes).empty();
+    const bool renames = !renamed_columns(statement.changes).empty();
     if (!is_in_doubt && !reuses_name && !renames && !can_change_values(old, statement.changes, *now))
       return {};
     // Without a key, a snapshot would repeat all rows instead of replacing them.

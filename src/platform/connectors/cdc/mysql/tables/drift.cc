@@ -105,11 +105,9 @@ bool can_change_values(const TableDefinition& table, const TableChanges& changes
     if (!to) return false;
     const ColumnDefinition& after = result.columns[*to];
     if (after.is_generated) return true;
-    // Without a key, a constant is not worth the warning that replaces a snapshot.
     const bool is_filled = after.default_value.kind != ColumnDefault::Kind::none || !after.is_nullable;
     if (!from)
-      return after.is_auto_increment || after.default_value.kind >= ColumnDefault::Kind::now ||
-             (is_filled && result.key() != nullptr);
+      return after.is_auto_increment || after.default_value.kind >= ColumnDefault::Kind::now || is_filled;
     // An ADD with the name of an existing column follows its DROP, unless it has IF NOT EXISTS.
     if (clause.replaces.empty()) return !clause.is_conditional;
     return !survives_conversion(table.columns[*from], after);
