@@ -207,3 +207,27 @@ def test_avro_names_the_unit_of_its_times(server, sink):
     assert [list(row) for row in table.rows("toUnixTimestamp(at), cast(clock AS text)")] == [
         [1_700_000_000_123, "22:13:20.123456000"]
     ]
+
+
+@pytest.mark.parametrize(
+    ("change", "words"),
+    [
+        (["TRUNCATE {}"], "was truncated"),
+        (["DROP TABLE {}", "CREATE TABLE {} (id text PRIMARY KEY, n int)"], "was dropped or recreated"),
+        (["TRUNCATE shop.millrace_sink_marks"], "keyspace that was restored"),
+    ],
+    ids=["truncated", "recreated", "restored"],
+)
+def test_a_table_that_has_gone_back_stops_the_sink(server, sink, change, words):
+    table = Table(server, n="int")
+    sink.produce([{"n": 1}], keys=["a"])
+    sink.create(table.settings())
+    sink.await_committed(1)
+    with sink.stopped():
+        for statement in change:
+            server.rows(statement.format(table.name))
+    assert words in sink.await_lost_target()
+    sink.produce([{"n": 2}], keys=["b"])
+    sink.set_offset(0)
+    sink.await_committed(2)
+    assert table.rows() == [("a", 1), ("b", 2)]

@@ -313,3 +313,18 @@ def test_avro_keeps_its_microseconds_behind_a_proxy(sink, server, index):
         }
         await_documents(server, index, {"k": times})
         assert any("/_bulk" in target for target in proxy.targets)
+
+
+@pytest.mark.parametrize("is_stopped", [False, True], ids=["running", "stopped"])
+def test_a_recreated_index_stops_the_sink(sink, server, index, is_stopped):
+    sink.produce([{"n": 0}], keys=["a"])
+    sink.create(server.settings)
+    sink.await_committed(1)
+    with sink.stopped():
+        pass
+    with sink.stopped() if is_stopped else contextlib.nullcontext():
+        assert server.http.call("DELETE", f"/{index}")[0] == 200
+        sink.produce([{"n": 1}], keys=["b"])
+    assert f"the index {index} was" in sink.await_lost_target()
+    sink.set_offset(0)
+    await_documents(server, index, {"a": {"n": 0}, "b": {"n": 1}})

@@ -66,3 +66,16 @@ def test_a_key_that_has_moved_to_another_partition_stops_the_sink(sink):
         sink.create(at(server), {"external.version.enabled": "false"})
         sink.await_committed(4, partitions=2)
     assert versions == {"a": "none"}
+
+
+def test_an_index_that_is_restored_in_place_stops_the_sink(sink):
+    settings = {"index.uuid": "first"}
+    with bulk_server(lambda _: {"status": 201}) as server:
+        bulk = server.answer
+        server.answer = lambda request: (200, {"t": {"settings": settings}}) if request.path == "/t/_settings" else bulk(request)
+        sink.produce([{}], keys="a")
+        sink.create(at(server))
+        sink.await_committed(1)
+        with sink.stopped():
+            settings["index.history.uuid"] = "second"
+        assert "the index t was recreated or restored" in sink.await_lost_target()

@@ -327,3 +327,14 @@ def test_the_sink_for_google_on_minio(sink, bucket):
     assert {name: lines_of(gzip.decompress(data)) for name, data in bucket.objects().items()} == {
         f"topics/t/partition=0/t+0+{n:010}.json.gz": [{"n": n}, {"n": n + 1}] for n in (0, 2)
     }
+
+
+def test_a_bucket_that_has_lost_its_newest_object_stops_the_sink(sink, bucket):
+    sink.produce([{"n": 0}, {"n": 1}])
+    sink.create(bucket.settings, JSON, {"flush.size": 1})
+    objects = await_objects(bucket, 2)
+    with sink.stopped():
+        bucket.call("DELETE", max(objects))
+    assert f"the object {max(objects)} is gone" in sink.await_lost_target()
+    sink.set_offset(1)
+    assert await_objects(bucket, 2) == objects

@@ -127,12 +127,35 @@ class SinkContext : public virtual Context {
   virtual Status await_dead_letters() = 0;
 };
 
+/// The part of a sink's target that gets the records of one topic.
+struct TargetPart {
+  std::string topic;   ///< that the sink reads
+  std::string routed;  ///< the same after the transforms
+  auto operator<=>(const TargetPart&) const = default;
+};
+
+/// What a sink has found in its target. At most one of the two is set.
+struct TargetFinding {
+  /// Something that the target has now, and would lack in any earlier state: an id, a counter, its newest object. Later
+  /// writes must not bring it back. Empty if there is none.
+  std::string evidence{};
+  std::string loss{};  ///< how the target contradicts the earlier evidence: "the index users was deleted"
+};
+
 class SinkTask {
  public:
   virtual ~SinkTask() = default;
   /// Gets the records of each partition in order; they are valid until it returns. Is called without records
   /// at least once a second. After an error, all that is not stored comes again, to a new task.
   virtual Status put(std::span<const Record> records) = 0;
+
+  /// For a target that does not hold the sink's offsets: the worker asks every few seconds whether it was restored or
+  /// emptied. `earlier` is the latest evidence of any task, or empty. `was_written`: this task has got records for the
+  /// part since it was last asked. An error does not end the task; the worker asks again.
+  virtual Result<TargetFinding> inspect(const TargetPart&, const std::string& /*earlier*/,
+                                        bool /*was_written*/) {
+    return TargetFinding();
+  }
 
   // The rest is for a task that returns from put() before the target has stored the records.
 

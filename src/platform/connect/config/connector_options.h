@@ -77,6 +77,12 @@ inline constexpr service::Option kSinkOptions[] = {
      .doc = "What happens if records were deleted before the sink read them, or its offsets have expired. "
             "With `warn` "
             "the task continues with the oldest record that it may not have stored."},
+    {.name = "behavior.on.target.loss",
+     .type = service::OptionType::choice,
+     .default_value = "fail",
+     .allowed = "fail,ignore",
+     .doc = "What happens if the target was restored, recreated or emptied. Set `ignore` if another program "
+            "removes the sink's output on purpose. The JDBC and Iceberg sinks always fail."},
 };
 
 inline constexpr service::Option kSourceOptions[] = {

@@ -91,6 +91,12 @@ Status SinkCheckpoints::forget(const std::optional<client::Partitions>& partitio
       if (stored.contains(key_of(kind, where))) changes[key_of(kind, where)] = std::nullopt;
     }
   }
+  // The user now vouches for what the target has.
+  for (const auto& [key, value] : stored) {
+    const serde::Json json = serde::parse_json_or_null(key);
+    if (json.contains("routed") && topics.contains(serde::text_member(json, "topic")))
+      changes[key] = std::nullopt;
+  }
   for (const auto& [key, value] : partitions ? SourceOffsets() : stored) {
     if (const auto topic = serde::string_member(serde::parse_json_or_null(key), "topic"))
       topics.insert(*topic);
@@ -122,6 +128,30 @@ std::optional<SinkCheckpoint> SinkCheckpoints::redelivery(const client::TopicPar
 
 Status SinkCheckpoints::end_redelivery(const client::TopicPartition& where) {
   return write({{key_of(kRedeliveryKind, where), std::nullopt}});
+}
+
+Result<std::map<TargetPart, TargetFinding>> SinkCheckpoints::findings() {
+  TRY_ASSIGN(const SourceOffsets stored, store_.read(owner_));
+  std::map<TargetPart, TargetFinding> found;
+  for (const auto& [key, value] : stored) {
+    const serde::Json json = serde::parse_json_or_null(key);
+    const TargetPart part{serde::text_member(json, "topic"), serde::text_member(json, "routed")};
+    if (key == key_of(part)) found[part] = finding(part);
+  }
+  return found;
+}
+
+TargetFinding SinkCheckpoints::finding(const TargetPart& part) const {
+  const serde::Json json = serde::parse_json_or_null(store_.find(owner_, key_of(part)).value_or(""));
+  return {serde::text_member(json, "evidence"), serde::text_member(json, "loss")};
+}
+
+Status SinkCheckpoints::store_finding(const TargetPart& part, const TargetFinding& finding) {
+  return write({{key_of(part), serde::dump_json({{"evidence", finding.evidence}, {"loss", finding.loss}})}});
+}
+
+std::string SinkCheckpoints::key_of(const TargetPart& part) const {
+  return serde::dump_json({{"group", group_}, {"routed", part.routed}, {"topic", part.topic}});
 }
 
 std::string SinkCheckpoints::key_of(std::string_view kind, const client::TopicPartition& where) const {

@@ -6,10 +6,11 @@
 //   {"topic"}                             {"topic_id", "cluster_id", "generation", "label", "confirmed_label", "offsets_were_set", "offsets_were_removed"}
 //   {"group", "partition", "topic"}       {"topic_id", "offset", "note", "paused", "refusal"}
 //   {"redeliver", "partition", "topic"}   {"topic_id", "offset"}
+//   {"group", "routed", "topic"}          {"evidence", "loss"}
 #pragma once
 
 #include "client/offsets.h"
-#include "platform/connect/api/record.h"
+#include "platform/connect/api/connector.h"
 #include "platform/connect/store/offset_store.h"
 
 namespace millrace::connect {
@@ -49,7 +50,13 @@ class SinkCheckpoints {
   std::optional<SinkCheckpoint> redelivery(const client::TopicPartition& where) const;
   Status end_redelivery(const client::TopicPartition& where);
 
+  /// What the tasks last found in the parts of the target. Waits as sync() does.
+  Result<std::map<TargetPart, TargetFinding>> findings();
+  TargetFinding finding(const TargetPart& part) const;
+  Status store_finding(const TargetPart& part, const TargetFinding& finding);
+
  private:
+  std::string key_of(const TargetPart& part) const;
   std::string key_of(std::string_view kind, const client::TopicPartition& where) const;
   std::optional<SinkCheckpoint> read(std::string_view kind, const client::TopicPartition& where) const;
   Status write(std::string_view kind, const ByPartition& checkpoints);

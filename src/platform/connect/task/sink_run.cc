@@ -11,6 +11,7 @@
 #include "platform/connect/store/sink_checkpoints.h"
 #include "platform/connect/task/dead_letters.h"
 #include "platform/connect/task/run.h"
+#include "platform/connect/task/target_watch.h"
 #include "record/batch_iterator.h"
 
 namespace millrace::connect {
@@ -42,7 +43,8 @@ class SinkRun final : public Run {
         records_max_(static_cast<size_t>(config_.client_options().number("max.poll.records"))),
         dead_letters_(context, session),
         accepts_loss_(config_.kind_options().text("behavior.on.missing.records") == "warn"),
-        checkpoints_(context.worker().offsets, config_.name, group_) {
+        checkpoints_(context.worker().offsets, config_.name, group_),
+        watch_(context, checkpoints_) {
     const auto reject = [this](bool always, const Record& record, Error why) {
       why.code = ErrorCode::invalid_record;
       return skip({"TASK_PUT", &config_.connector.plugin->info}, why, record.origin, always);
@@ -199,6 +201,7 @@ class SinkRun final : public Run {
   Status place_new_partitions() {
     if (unplaced_.empty()) return {};
     TRY(checkpoints_.sync());
+    TRY(watch_.load(partitions_));
     TRY_ASSIGN(const client::ClusterView view, session_.metadata(topics_));
     TRY_ASSIGN(client::GroupOffsets committed, client::committed_of(session_, group_));
     for (; !unplaced_.empty(); unplaced_.erase(unplaced_.begin())) {
@@ -443,6 +446,7 @@ class SinkRun final : public Run {
     if (!task_) {
       TRY_ASSIGN(task_, config_.connector.plugin->make_sink(config_.connector.options(), context_));
     }
+    TRY(watch_.look(*task_, has_pending()));
     arena_.reset();
     records_.clear();
     // The records before a bad one are delivered, so that the task stops exactly there.
@@ -450,7 +454,9 @@ class SinkRun final : public Run {
     const Status converted = convert(batches, next);
     for (const client::FetchedBatch& batch : batches)
       unconfirmed_.try_emplace(batch.where, batch.records.front().offset);
+    watch_.note(records_);
     TRY(task_->put(records_));
+    TRY(watch_.look(*task_, has_pending()));  // a new part has evidence before its first offset is committed
     TRY(await_dead_letters());
     context_.signals().records += records_.size();
     for (const auto& [where, offset] : next) {
@@ -465,6 +471,11 @@ class SinkRun final : public Run {
     if (has_side_records_) TRY(side_writer_->flush());
     has_side_records_ = false;
     return {};
+  }
+
+  bool has_pending() const {
+    return std::ranges::any_of(partitions_,
+                               [this](const auto& where) { return task_->first_pending(where).has_value(); });
   }
 
   void note_stored() {
@@ -613,6 +624,7 @@ class SinkRun final : public Run {
     if (task_ && may_commit) {
       task_->flush().ok() ? note_stored() : go_back();  // the next task reports the error if it lasts
     }
+    if (task_ && may_commit) (void)watch_.look(*task_, false, true);  // the next task reports a loss
     if (const Status committed = may_commit ? commit() : Status(); !committed.ok()) {
       context_.trace().warn("the last records will be delivered again: {}", committed.error().message);
     } else if (may_commit && trouble_.empty()) {
@@ -649,6 +661,7 @@ class SinkRun final : public Run {
   DeadLetters dead_letters_;
   const bool accepts_loss_;
   SinkCheckpoints checkpoints_;
+  TargetWatch watch_;
 
   std::vector<std::string> topics_;
   std::unique_ptr<blocking::Consumer> consumer_;  // null without topics

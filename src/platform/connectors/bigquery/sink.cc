@@ -20,6 +20,11 @@ class Sink final : public BatchSink {
   Sink(HttpCaller::Config config, Tables tables, connect::SinkContext& context)
       : BatchSink(context, kBatchRows), project_(std::move(config), context), tables_(std::move(tables)) {}
 
+  Result<connect::TargetFinding> inspect(const connect::TargetPart& part, const std::string& earlier,
+                                         bool) override {
+    return tables_.inspect(project_, part.routed, earlier);
+  }
+
  private:
   Result<bool> encode(Item& item) override {
     const connect::Record& record = *item.record;

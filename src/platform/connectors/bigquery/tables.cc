@@ -59,17 +59,47 @@ Result<std::string> Tables::prepare(HttpCaller& project, const connect::Record& 
   return found->second.path;
 }
 
-Result<Tables::Prepared> Tables::look_at_table(HttpCaller& project, const connect::Record& record) const {
-  const auto mapped = names_.find(record.topic);
-  std::string_view name = mapped != names_.end() ? mapped->second : record.topic;
+Result<Tables::Place> Tables::place_of(std::string_view topic) const {
+  const auto mapped = names_.find(topic);
+  std::string_view name = mapped != names_.end() ? mapped->second : topic;
   const std::string dataset(name.contains(':') ? take_until(name, ':') : dataset_);
   const std::string table = sanitizes_ && mapped == names_.end() ? sanitized(name) : std::string(name);
   if (table.empty() || (dataset + table).contains('.'))
     return connect::wrong_setting(
         "sanitizeTopics",
         fmt::format("'{}' is not a valid table name; set this key, or topic2TableMap", table));
-  const std::string path = http::percent_encode(dataset) + "/tables/" + http::percent_encode(table);
+  return Place{dataset, table, http::percent_encode(dataset) + "/tables/" + http::percent_encode(table)};
+}
 
+Result<connect::TargetFinding> Tables::inspect(HttpCaller& project, std::string_view topic,
+                                               const std::string& earlier) const {
+  TRY_ASSIGN(const Place place, place_of(topic));
+  const serde::Json before = serde::parse_json_or_null(earlier);
+  const bool is_known = serde::text_member(before, "path") == place.path;
+  const auto loss = [&](std::string_view what) {
+    return connect::TargetFinding{.loss =
+                                      fmt::format("the table {}.{} {}", place.dataset, place.table, what)};
+  };
+  TRY_ASSIGN(const http::Response response, project.send({.url = place.path}));
+  if (response.status == 404) return is_known ? loss("was deleted") : connect::TargetFinding();
+  TRY_ASSIGN(const serde::Json table, answer_of(response, place.path));
+  const std::string created = serde::text_member(table, "creationTime");
+  if (is_known && created != serde::text_member(before, "created")) return loss("was recreated");
+  // The count leaves out the rows that are still in the streaming buffer.
+  const bool expires =
+      serde::find_member(serde::member(table, "timePartitioning"), "expirationMs") != nullptr;
+  const int64_t rows = expires ? -1 : parse_integer(serde::text_member(table, "numRows")).value_or(-1);
+  // Users remove duplicates and single rows.
+  if (const auto had = serde::integer_member(before, "rows");
+      is_known && rows >= 0 && rows < had.value_or(0) - rows)
+    return loss(fmt::format("has {} rows, but had {}", rows, *had));
+  return connect::TargetFinding{
+      serde::dump_json({{"path", place.path}, {"created", created}, {"rows", rows}})};
+}
+
+Result<Tables::Prepared> Tables::look_at_table(HttpCaller& project, const connect::Record& record) const {
+  TRY_ASSIGN(const Place place, place_of(record.topic));
+  const auto& [dataset, table, path] = place;
   TRY_ASSIGN(const serde::Json wanted, record.value.schema != nullptr ? format_.columns_of(record)
                                                                       : Result<serde::Json>(serde::Json()));
   TRY_ASSIGN(const http::Response response, project.send({.url = path}));

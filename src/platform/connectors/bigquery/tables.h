@@ -16,6 +16,10 @@ class Tables {
   /// such type, or would guess what a value means), wrong_setting() (a change is not allowed), and those of answer_of().
   Result<std::string> prepare(HttpCaller& project, const connect::Record& record);
 
+  /// See SinkTask::inspect(). The sink only appends, so its table keeps its time of creation and loses no rows.
+  Result<connect::TargetFinding> inspect(HttpCaller& project, std::string_view topic,
+                                         const std::string& earlier) const;
+
   const RowFormat& format() const { return format_; }
   bool relaxes() const { return relaxes_; }
 
@@ -27,6 +31,11 @@ class Tables {
     ColumnDoubts doubts;
   };
 
+  struct Place {
+    std::string dataset, table, path;
+  };
+
+  Result<Place> place_of(std::string_view topic) const;
   Result<Prepared> look_at_table(HttpCaller& project, const connect::Record& record) const;
   Status create(HttpCaller& project, const std::string& dataset, const std::string& table,
                 const serde::Json& columns) const;

@@ -64,13 +64,13 @@ Status Connection::start(const Settings& settings) {
                                 fmt::format("{} is in '{}'", io::to_string(node_), rows[0][0]));
 }
 
-Result<Rows> Connection::query(std::string_view cql, size_t columns) {
+Result<Rows> Connection::query(std::string_view cql, size_t columns, int64_t consistency) {
   std::string body;
   put_sized(cql, 4, body);
-  put_number(1, 2, body);  // the consistency level ONE
+  put_number(consistency, 2, body);
   put_number(0, 1, body);  // no flags
   TRY_ASSIGN(const Answer answer, call(opcodes::query, body));
-  return parse_rows(*answer.body, columns);
+  return columns == 0 ? Rows() : parse_rows(*answer.body, columns);
 }
 
 Result<Prepared> Connection::prepare(std::string_view cql) {

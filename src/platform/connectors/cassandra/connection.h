@@ -21,7 +21,8 @@ class Connection {
   static Result<std::unique_ptr<Connection>> open(const Settings& settings, const connect::Context& context);
 
   // These two require that nothing is in flight.
-  Result<Rows> query(std::string_view cql, size_t columns);
+  /// Without `columns`, for a statement that returns no rows. The default level is ONE.
+  Result<Rows> query(std::string_view cql, size_t columns, int64_t consistency = 1);
   Result<Prepared> prepare(std::string_view cql);
   /// Queues the request. `stream` is below 32,768, and `values` has each marker's length and bytes.
   void execute(size_t stream, const Prepared& statement, std::string_view values, int64_t consistency,

@@ -63,6 +63,13 @@ void put_sized(std::string_view bytes, size_t width, std::string& out);
 /// The reverse. A negative length gives no bytes.
 std::string_view take_sized(ByteReader& in, size_t width);
 
+/// A name in CQL, or with a single quote a text.
+inline std::string in_quotes(std::string_view text, char quote = '"') {
+  std::string out(1, quote);
+  for (const char c : text) out.append(c == quote ? 2 : 1, c);
+  return out + quote;
+}
+
 // From the body of a RESULT. Error: parse_error.
 Result<Prepared> parse_prepared(std::string_view body);
 /// Each row has `columns` cells, at least one.

@@ -1,8 +1,10 @@
 // The task of the Cassandra sink. Each row is a request of its own, so no batch can be too large, and an error names its
 // record. Requests overtake each other; their rising write times decide which one stays.
 #include <list>
+#include <nlohmann/json.hpp>
 
 #include "platform/connectors/cassandra/cassandra.h"
+#include "platform/connectors/cassandra/evidence.h"
 #include "platform/connectors/cassandra/table.h"
 
 namespace millrace::connectors::cassandra {
@@ -32,6 +34,7 @@ class Sink final : public connect::SinkTask {
   }
 
   Status put(std::span<const connect::Record> records) override {
+    TRY(inspected_);
     std::vector<Write> writes;
     for (const connect::Record& record : records) {
       writes.clear();
@@ -48,6 +51,24 @@ class Sink final : public connect::SinkTask {
     while (is_waiting()) TRY(take_answer());
     for (const auto& [record, why] : std::exchange(refused_, {})) TRY(context_.reject(*record, why));
     return {};
+  }
+
+  Result<connect::TargetFinding> inspect(const connect::TargetPart& part, const std::string& earlier,
+                                         bool was_written) override {
+    TRY(inspected_);
+    serde::Json evidence = serde::parse_json_or_null(earlier);
+    if (!evidence.is_object()) evidence = serde::Json::object();
+    for (const Table& table : target_.tables) {
+      if (table.topic() != part.routed) continue;
+      const TableSettings& settings = table.settings();
+      const Result<std::string> loss =
+          inspect_table(*target_.connection, settings, context_, context_.connector() + " " + part.topic,
+                        was_written, evidence[settings.keyspace + "." + settings.name]);
+      if (!loss.ok() && connect::is_transient(loss.error())) inspected_ = loss.error();
+      TRY(loss);
+      if (!loss->empty()) return connect::TargetFinding{.loss = *loss};
+    }
+    return connect::TargetFinding{serde::dump_json(evidence)};
   }
 
  private:
@@ -100,6 +121,7 @@ class Sink final : public connect::SinkTask {
   std::vector<size_t> free_streams_;
   std::map<const connect::Record*, Error> refused_;  // in their order, and once even if several tables refuse
   int64_t time_us_ = 0;
+  Status inspected_;  // after a timeout, a late answer could be taken for that of a write
 };
 
 }  // namespace

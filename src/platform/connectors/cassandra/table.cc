@@ -10,12 +10,6 @@ using Part = Selector::Part;
 
 constexpr size_t kTiesMax = 50'000;
 
-std::string in_quotes(std::string_view text, char quote = '"') {
-  std::string out(1, quote);
-  for (const char c : text) out.append(c == quote ? 2 : 1, c);
-  return out + quote;
-}
-
 bool is_column(std::string_view target) {
   return target != kTtl && target != kWriteTime;
 }

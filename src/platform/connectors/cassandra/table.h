@@ -20,6 +20,7 @@ class Table {
   Status prepare(Connection& connection);
 
   const std::string& topic() const { return settings_.topic; }
+  const TableSettings& settings() const { return settings_; }
   /// Error: invalid_record.
   Result<Write> write_of(const connect::Record& record);
 

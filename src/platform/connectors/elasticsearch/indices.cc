@@ -73,6 +73,31 @@ Result<serde::Json> Indices::mapping_of(Cluster& cluster, const std::string& nam
   return mapping;
 }
 
+Result<connect::TargetFinding> Indices::inspect(Cluster& cluster, const std::string& name,
+                                                const std::string& earlier) {
+  const serde::Json before = serde::parse_json_or_null(earlier);
+  const bool is_known = serde::text_member(before, "name") == name;
+  TRY_ASSIGN(
+      const http::Response response,
+      cluster.send("GET", fmt::format("/{}/_settings?flat_settings=true", http::percent_encode(name))));
+  if (response.status == 404)
+    return connect::TargetFinding{.loss = is_known ? fmt::format("the index {} was deleted", name) : ""};
+  if (response.status != 200) return Refusal::of(response).to_error("cannot read the settings of " + name);
+  TRY_ASSIGN(const serde::Json indices, serde::parse_json(response.body));
+  const auto id_of = [&](const std::string& index) {
+    const serde::Json& settings = serde::member(serde::member(indices, index), "settings");
+    return serde::text_member(settings, "index.uuid") + serde::text_member(settings, "index.history.uuid");
+  };
+  // An alias or a data stream may have left the earlier index, but then a user or a policy has chosen that.
+  const std::string former = is_known ? serde::text_member(before, "index") : "";
+  if (!id_of(former).empty() && id_of(former) != serde::text_member(before, "id"))
+    return connect::TargetFinding{.loss = fmt::format("the index {} was recreated or restored", former)};
+  std::string newest;
+  for (const auto& index : indices.items()) newest = std::max(newest, index.key());
+  if (id_of(newest).empty()) return connect::TargetFinding();
+  return connect::TargetFinding{serde::dump_json({{"name", name}, {"index", newest}, {"id", id_of(newest)}})};
+}
+
 Result<const Indices::Prepared*> Indices::prepare(Cluster& cluster, const std::string& name,
                                                   const serde::Schema* schema, bool add_fields) {
   constexpr size_t kPreparedMax = 1000;

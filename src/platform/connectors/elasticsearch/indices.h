@@ -25,6 +25,10 @@ class Indices {
   Result<const Prepared*> prepare(Cluster& cluster, const std::string& name, const serde::Schema* schema,
                                   bool add_fields);
 
+  /// See SinkTask::inspect(). A restore from a snapshot gives an index a new id, or a new id of its history.
+  static Result<connect::TargetFinding> inspect(Cluster& cluster, const std::string& name,
+                                                const std::string& earlier);
+
  private:
   Result<serde::Json> mapping_of(Cluster& cluster, const std::string& name, bool adds_fields) const;
 

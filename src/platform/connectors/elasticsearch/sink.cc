@@ -108,6 +108,11 @@ class Sink final : public connect::SinkTask {
     return {};
   }
 
+  Result<connect::TargetFinding> inspect(const connect::TargetPart& part, const std::string& earlier,
+                                         bool) override {
+    return Indices::inspect(*cluster_, indices_.name_of(part.routed), earlier);
+  }
+
   std::optional<int64_t> first_pending(const client::TopicPartition& where) const override {
     return conflicts_.first_offset(where);
   }

@@ -3,6 +3,9 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
+#include <filesystem>
+
+#include "base/strings/text.h"
 #include "io/descriptor.h"
 #include "io/posix_error.h"
 #include "platform/connect/converters/value_text.h"
@@ -53,6 +56,26 @@ class FileSink final : public connect::SinkTask {
     return {};
   }
 
+  /// The evidence is "SIZE CHECKSUM CHANGED_S PATH", with the checksum of the bytes before that size.
+  Result<connect::TargetFinding> inspect(const connect::TargetPart&, const std::string& earlier,
+                                         bool) override {
+    std::string_view rest = earlier;
+    const std::optional<int64_t> size = parse_integer(take_until(rest, ' '), 0);
+    const std::optional<int64_t> checksum = parse_integer(take_until(rest, ' '));
+    const int64_t changed_s = parse_integer(take_until(rest, ' ')).value_or(0);
+    const io::Descriptor file(::open(path_.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
+    if (file.get() < 0 && errno != ENOENT) return failure("open");
+    struct stat now{};
+    if (::fstat(file.get(), &now) == 0 && !S_ISREG(now.st_mode)) return connect::TargetFinding();
+    if (rest == path_ && size > 0 && checksum_before(file, *size) != checksum &&
+        !was_rotated_since(changed_s))
+      return connect::TargetFinding{.loss = path_ + " was deleted, emptied or replaced"};
+    if (::fdatasync(file_.get()) != 0) return failure("sync");  // a power cut must not take the evidence
+    const std::optional<int64_t> present = checksum_before(file, now.st_size);
+    return connect::TargetFinding{
+        present ? fmt::format("{} {} {} {}", now.st_size, *present, now.st_mtime, path_) : ""};
+  }
+
   std::optional<int64_t> first_pending(const client::TopicPartition& where) const override {
     return unsynced_.contains(where) ? std::optional(unsynced_.at(where)) : std::nullopt;
   }
@@ -62,6 +85,31 @@ class FileSink final : public connect::SinkTask {
 
  private:
   static constexpr int64_t kSyncMs = 1'000;
+
+  static std::optional<int64_t> checksum_before(const io::Descriptor& file, int64_t end) {
+    constexpr int64_t kComparedBytes = 4096;
+    const int64_t count = std::min(end, kComparedBytes);
+    std::string bytes(static_cast<size_t>(count), '\0');
+    if (::pread(file.get(), bytes.data(), bytes.size(), end - count) != count) return std::nullopt;
+    return crc32c(as_bytes(bytes));
+  }
+
+  /// Whether the folder has a file such as out.txt.1, out.1.txt or out-20270101.gz that can have the lines of that time.
+  bool was_rotated_since(int64_t changed_s) const {
+    const std::filesystem::path path(path_);
+    const auto is_rotated_name = [stem = path.stem().native()](std::string_view name) {
+      return take_prefix(name, stem) && name.find_first_of(".-_") == 0;
+    };
+    std::error_code ignored;
+    for (std::filesystem::directory_iterator entry(path.parent_path(), ignored), end; entry != end;
+         entry.increment(ignored)) {
+      struct stat other{};
+      if (entry->path() != path && is_rotated_name(entry->path().filename().native()) &&
+          ::stat(entry->path().c_str(), &other) == 0 && other.st_mtime >= changed_s)
+        return true;
+    }
+    return false;
+  }
 
   Error failure(std::string_view what) const {
     const int number = errno;

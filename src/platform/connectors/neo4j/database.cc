@@ -72,6 +72,16 @@ Status outcome_of(const http::Response& response) {
   return status_error(response.status, std::move(message));
 }
 
+Result<http::Response> commit(HttpCaller& database, std::string_view statement, std::string_view events) {
+  http::ClientRequest request{.method = "POST",
+                              .body = fmt::format(R"({{"statement":{},"parameters":{{"events":{}{}]}}}}}})",
+                                                  json_quoted(statement), kListStart, events),
+                              .content_type = "application/vnd.neo4j.query"};
+  TRY_ASSIGN(http::Response response, database.send(std::move(request)));
+  TRY(outcome_of(response));
+  return response;
+}
+
 }  // namespace
 
 Result<HttpCaller::Config> database_config(const service::Options& options, connect::Context& context) {
@@ -102,12 +112,17 @@ Result<HttpCaller::Config> database_config(const service::Options& options, conn
 }
 
 Status run(HttpCaller& database, std::string_view statement, std::string_view events) {
-  http::ClientRequest request{.method = "POST",
-                              .body = fmt::format(R"({{"statement":{},"parameters":{{"events":{}{}]}}}}}})",
-                                                  json_quoted(statement), kListStart, events),
-                              .content_type = "application/vnd.neo4j.query"};
-  TRY_ASSIGN(const http::Response response, database.send(std::move(request)));
-  return outcome_of(response);
+  TRY(commit(database, statement, events));
+  return {};
+}
+
+Result<int64_t> run_for_number(HttpCaller& database, std::string_view statement, std::string_view events) {
+  TRY_ASSIGN(const http::Response response, commit(database, statement, events));
+  const serde::Json answer = serde::parse_json_or_null(response.body);
+  const serde::Json* value = &serde::member(serde::member(answer, "data"), "values");
+  while (value->is_array() && !value->empty()) value = &value->front();
+  if (!value->is_number_integer()) return Error(ErrorCode::parse_error, "the answer of Neo4j has no number");
+  return value->get<int64_t>();
 }
 
 }  // namespace millrace::connectors::neo4j

@@ -12,5 +12,7 @@ Result<HttpCaller::Config> database_config(const service::Options& options, conn
 /// transaction is committed. Errors: unavailable(); invalid_record if a value can be the cause, which includes a
 /// SyntaxError (tests/findings/neo4j-syntax-error-from-a-value.sh); and others that no record can cause.
 Status run(HttpCaller& database, std::string_view statement, std::string_view events);
+/// The same for a statement that returns one integer.
+Result<int64_t> run_for_number(HttpCaller& database, std::string_view statement, std::string_view events);
 
 }  // namespace millrace::connectors::neo4j

@@ -77,6 +77,30 @@ class Sink final : public BatchSink {
 
   Status start() { return explain(database_, templates_); }
 
+  /// The evidence is a counter in a node of the sink's own, because only the template knows what the others mean.
+  Result<connect::TargetFinding> inspect(const connect::TargetPart& part, const std::string& earlier,
+                                         bool was_written) override {
+    constexpr std::string_view kNode = "(m:MillraceSink {sink: $events[0]})";
+    const std::string name = fmt::format("{} {} {}", context_.connector(), part.topic, part.routed);
+    std::string events;
+    TRY(append_typed({nullptr, serde::Value::string(name)}, events));
+    // Both statements write, so that a cluster runs them on its leader.
+    const auto add = [&](int step) {
+      return run_for_number(
+          database_,
+          fmt::format("MERGE {} SET m.mark = coalesce(m.mark, 0) + {} RETURN max(m.mark)", kNode, step),
+          events);
+    };
+    TRY_ASSIGN(int64_t mark, add(0));
+    if (mark < parse_integer(earlier))
+      return connect::TargetFinding{.loss =
+                                        "the database was restored, or its node MillraceSink was deleted"};
+    if (was_written) {
+      TRY_ASSIGN(mark, add(1));
+    }
+    return connect::TargetFinding{std::to_string(mark)};
+  }
+
  private:
   Result<bool> encode(Item& item) override {
     const connect::Record& record = *item.record;

@@ -30,6 +30,7 @@
 #include <map>
 
 #include "base/binary/crc32c.h"
+#include "base/strings/text.h"
 #include "platform/connectors/s3/plan.h"
 #include "platform/connectors/s3/projection.h"
 #include "platform/connectors/s3/sink_config.h"
@@ -125,6 +126,24 @@ class Sink final : public connect::SinkTask {
     TRY(keep_budget());
     report();
     return {};
+  }
+
+  /// The evidence is "WALL_MS NAME" of the topic's newest object.
+  Result<connect::TargetFinding> inspect(const connect::TargetPart& part, const std::string& earlier,
+                                         bool) override {
+    const auto newest = newest_objects_.find(part.topic);
+    TRY_ASSIGN(const bool has_newer,
+               newest != newest_objects_.end() ? config_.store->exists(newest->second) : false);
+    constexpr int64_t kShortestExpiryMs = 86'000'000;  // a lifecycle rule can remove an object after a day
+    std::string_view seen = earlier;
+    const bool may_expire =
+        parse_integer(take_until(seen, ' ')).value_or(0) + kShortestExpiryMs < context_.wall_ms();
+    TRY_ASSIGN(const bool has_earlier, may_expire ? true : config_.store->exists(std::string(seen)));
+    if (!has_earlier) return connect::TargetFinding{.loss = fmt::format("the object {} is gone", seen)};
+    if (newest == newest_objects_.end()) return connect::TargetFinding();
+    const std::string name = std::move(newest_objects_.extract(newest).mapped());
+    if (!has_newer) return connect::TargetFinding();  // a login that may only write sees nothing
+    return connect::TargetFinding{fmt::format("{} {}", context_.wall_ms(), name)};
   }
 
   std::optional<int64_t> first_pending(const client::TopicPartition& where) const override {
@@ -450,6 +469,7 @@ class Sink final : public connect::SinkTask {
           TRY(store(round, *group, object));
           // A killed task can have left uploads for the round of its last plan and for the next one.
           if (partition.rounds_stored < 2) config_.store->abort_others(object.upload.object);
+          newest_objects_[partition.where.topic] = object.upload.object;
           last_stored_ = fmt::format("{} with {} records ({})", object.upload.object, group->records, reason);
           context_.trace().info("stored {}", last_stored_);
         }
@@ -505,6 +525,7 @@ class Sink final : public connect::SinkTask {
   int64_t now_ms_ = 0;  // at the start of put()
   bool warned_of_field_ = false;
   std::string last_stored_;
+  std::map<std::string, std::string> newest_objects_;  // by topic, since its last inspect()
   // For the present record.
   std::string prefix_;
   serde::Arena arena_;

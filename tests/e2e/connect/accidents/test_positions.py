@@ -167,7 +167,7 @@ def test_a_file_that_is_replaced_while_the_source_is_stopped_is_read_from_its_st
 
 def test_a_sink_whose_file_is_deleted_creates_it_again(platform, folder):
     produce(platform.bootstrap, "t", [b"old"])
-    platform.worker.create("out", FILE_SINK)
+    platform.worker.create("out", FILE_SINK | {"behavior.on.target.loss": "ignore"})
     platform.worker.await_committed("out", 1)
     (folder / "out.txt").unlink()
     produce(platform.bootstrap, "t", [b"a", b"b"])

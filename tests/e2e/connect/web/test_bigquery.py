@@ -219,3 +219,17 @@ def test_avro_keeps_its_microseconds(sink, emulator, shop):
         "SELECT UNIX_MICROS(`at`), wall = DATETIME '2023-11-14 22:13:20.123456', clock = TIME '22:13:20.123456' FROM shop.micros"
     )
     assert emulator.rows(query) == [["1700000000123456", "true", "true"]]
+
+
+@pytest.mark.parametrize(
+    ("change", "words"), [({"creationTime": "2"}, "was recreated"), ({"numRows": "3"}, "has 3 rows, but had 7")]
+)
+def test_a_table_that_has_gone_back_stops_the_sink(sink, shop, web, change, words):
+    table = {"schema": {"fields": [ID]}, "creationTime": "1", "numRows": "7"}
+    web.answer = lambda request: (200, table if request.method == "GET" else {})
+    sink.produce([{"id": 1}])
+    sink.create(shop)
+    sink.await_committed(1)
+    with sink.stopped():
+        table |= change
+    assert words in sink.await_lost_target()

@@ -59,7 +59,7 @@ def test_types_and_variables(sink, server, graph):
     sink.create(graph, {NEW: template, "neo4j.cypher.bind-key-as": "id", "value.converter.schemas.enable": "true"})
     sink.await_committed(1)
     equal = ", ".join(f"p.{name} = {column[2]}" for name, column in columns.items())
-    assert server.rows(f"MATCH (p) RETURN p.id, p.h, p.ms, {equal}") == [["k", "v", 5000, *[True] * len(columns)]]
+    assert server.rows(f"MATCH (p:Person) RETURN p.id, p.h, p.ms, {equal}") == [["k", "v", 5000, *[True] * len(columns)]]
 
 
 def test_a_double_that_is_printed_with_17_digits_is_a_float(sink, server, graph):
@@ -74,7 +74,7 @@ def test_the_changes_of_a_batch_keep_their_order(sink, server, graph):
     template = "MERGE (p:Person {id: __key}) SET p += coalesce(__value, {}) WITH p, __value WHERE __value IS NULL DETACH DELETE p"
     sink.create(graph, {NEW: template})
     sink.await_committed(5)
-    assert server.rows("MATCH (p) RETURN properties(p)") == [[{"id": "x", "b": 2}]]
+    assert server.rows("MATCH (p:Person) RETURN properties(p)") == [[{"id": "x", "b": 2}]]
 
 
 def test_only_the_records_at_fault_become_dead_letters(sink, server, graph):
@@ -165,3 +165,14 @@ def test_avro_keeps_its_microseconds(sink, server, graph):
     sink.await_committed(1)
     query = "MATCH (n:Times) RETURN n.at = datetime('{0}T{1}Z'), n.wall = localdatetime('{0}T{1}'), n.clock = localtime('{1}')"
     assert server.rows(query.format("2023-11-14", "22:13:20.123456")) == [[True] * 3]
+
+
+def test_an_emptied_graph_stops_the_sink(sink, server, graph):
+    sink.produce([{"id": 1}])
+    sink.create(graph, {NEW: "MERGE (:Person {id: event.id})"})
+    sink.await_committed(1)
+    with sink.stopped():
+        server.rows("MATCH (n) DETACH DELETE n")
+    assert "the database was restored" in sink.await_lost_target()
+    sink.set_offset(0)
+    assert_becomes(lambda: server.rows(IDS), [[1]], "the nodes", 30)

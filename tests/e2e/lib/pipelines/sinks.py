@@ -1,5 +1,6 @@
 """One sink connector on a worker that can be killed, and the records for it."""
 
+import contextlib
 import io
 import json
 import pathlib
@@ -107,6 +108,17 @@ class Sink:
 
     def await_failure(self):
         return self.connect.await_task("sink", "FAILED", seconds=30)["trace"]
+
+    def await_lost_target(self):
+        assert "the target may lack records" in (trace := self.await_failure())
+        return trace
+
+    @contextlib.contextmanager
+    def stopped(self):
+        self.connect.set_state("sink", "stop")
+        assert_becomes(lambda: 'connector="sink",task=' in self.connect.get("/metrics")[1], False, "a task runs")
+        yield
+        self.connect.set_state("sink", "resume")
 
     def await_committed(self, count, group="connect-sink", partitions=1):
         assert_becomes(lambda: sum(self.committed(p, group) for p in range(partitions)), count, "the committed offsets", 40)

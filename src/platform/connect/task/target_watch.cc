@@ -1,0 +1,94 @@
+#include "platform/connect/task/target_watch.h"
+
+namespace millrace::connect {
+namespace {
+
+constexpr size_t kWatchedPartsMax = 10'000;
+constexpr int64_t kIdleLookFactor = 6;  // a part without new records is looked at less often
+
+/// Such a sink writes to a new place every day, and the old ones are meant to expire.
+bool routes_by_time(const ConnectorConfig& config) {
+  return std::ranges::any_of(config.transforms, [](const TransformStep& step) {
+    return step.transform.plugin->info.class_name.ends_with("TimestampRouter");
+  });
+}
+
+}  // namespace
+
+TargetWatch::TargetWatch(TaskContext& context, SinkCheckpoints& checkpoints)
+    : context_(context),
+      checkpoints_(checkpoints),
+      is_on_(context.config().kind_options().text("behavior.on.target.loss") == "fail" &&
+             !routes_by_time(context.config())),
+      interval_ms_(std::clamp<int64_t>(context.worker().config.flush_interval_ms, 1'000, 10'000)) {}
+
+Error TargetWatch::refusal(const std::string& loss) const {
+  return Error(
+      ErrorCode::offset_out_of_range,
+      fmt::format("{}, so the target may lack records that the sink has written. Set the offsets back to "
+                  "before the first missing record, or to their present values if nothing is missing. If "
+                  "data is removed there on purpose, set behavior.on.target.loss=ignore instead. {}",
+                  loss, how_to_set_offsets(context_.connector())));
+}
+
+Status TargetWatch::load(const std::set<client::TopicPartition>& partitions) {
+  if (!is_on_) return {};
+  std::set<std::string> topics;
+  for (const client::TopicPartition& where : partitions) topics.insert(where.topic);
+  std::erase_if(parts_, [&](const auto& entry) { return !topics.contains(entry.first.topic); });
+  TRY_ASSIGN(const auto findings, checkpoints_.findings());
+  for (const auto& [part, finding] : findings) {
+    if (!topics.contains(part.topic)) continue;
+    if (!finding.loss.empty()) return refusal(finding.loss);
+    if (parts_.size() < kWatchedPartsMax) parts_.try_emplace(part, false);
+  }
+  all_due_ms_ = 0;
+  return {};
+}
+
+void TargetWatch::note(std::span<const Record> records) {
+  if (!is_on_) return;
+  for (const Record* last = nullptr; const Record& record : records) {
+    if (last != nullptr && last->origin.where == record.origin.where && last->topic == record.topic) continue;
+    last = &record;
+    TargetPart part{record.origin.where->topic, std::string(record.topic)};
+    const bool is_new = !parts_.contains(part);
+    if (is_new && parts_.size() >= kWatchedPartsMax) continue;
+    if (is_new) written_due_ms_ = 0;
+    parts_[std::move(part)] = true;
+  }
+}
+
+Status TargetWatch::look(SinkTask& task, bool has_pending, bool is_last) {
+  const bool takes_all = !is_last && context_.mono_ms() >= all_due_ms_;
+  if (!is_last && !takes_all && context_.mono_ms() < written_due_ms_) return {};
+  for (auto& [part, was_written] : parts_) {
+    if (!was_written && !takes_all) continue;
+    const Status looked = look_at(task, part, was_written);
+    if (looked.code() == ErrorCode::offset_out_of_range) return looked;
+    if (looked.ok()) {
+      was_written = was_written && has_pending;
+      continue;
+    }
+    // Writing hides no loss, so it need not wait for a look that succeeds.
+    if (uint64_t others = 0; !context_.stopping() && logged_.admit(context_.mono_ms(), others))
+      context_.trace().warn("cannot check whether the target of {} was restored: {}", part.topic,
+                            looked.error().message);
+    if (is_transient(looked.error())) break;
+  }
+  written_due_ms_ = context_.mono_ms() + interval_ms_;
+  if (takes_all) all_due_ms_ = context_.mono_ms() + kIdleLookFactor * interval_ms_;
+  return {};
+}
+
+Status TargetWatch::look_at(SinkTask& task, const TargetPart& part, bool was_written) {
+  const TargetFinding earlier = checkpoints_.finding(part);
+  if (!earlier.loss.empty()) return refusal(earlier.loss);
+  TRY_ASSIGN(const TargetFinding now, task.inspect(part, earlier.evidence, was_written));
+  // A loss is stored, because a counter in the target can grow past the evidence again.
+  if (!now.loss.empty() || (!now.evidence.empty() && now.evidence != earlier.evidence))
+    TRY(checkpoints_.store_finding(part, now));
+  return now.loss.empty() ? Status() : refusal(now.loss);
+}
+
+}  // namespace millrace::connect
