@@ -34,8 +34,7 @@ tier::Task<std::map<std::string, int64_t>> DeletedTopics::find(const BackupConte
   std::map<std::string, int64_t> found;
   for (auto& [id, search] : searches) {
     if (!points.empty()) search.searched_to = points.rbegin()->first;
-    if (points.contains(search.point) && image.topic(search.name) == nullptr)
-      found[search.name] = std::max(found[search.name], search.point);
+    if (points.contains(search.point)) found[search.name] = std::max(found[search.name], search.point);
   }
   searches_ = std::move(searches);
   co_return found;

@@ -8,7 +8,7 @@ namespace millrace::broker {
 
 class DeletedTopics {
  public:
-  /// For each name that no topic has now, the number of the newest point with its records.
+  /// For each name of a deleted topic, the number of the newest point with its records. The name may be in use again.
   tier::Task<std::map<std::string, int64_t>> find(const BackupContext& context);
 
  private:

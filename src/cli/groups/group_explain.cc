@@ -21,8 +21,8 @@ Table table_of_lag(const client::LagExplanation& found) {
                {"reason", "REASON"}});
   for (const auto& [at, p] : found.partitions) {
     table.add({at.topic, int64_t{at.partition}, p.lag ? Cell(*p.lag) : Cell(), p.produced_per_s,
-               p.consumed_per_s, p.clients.empty() ? Cell() : Cell(p.clients),
-               p.reason.empty() ? Cell() : Cell(p.reason)});
+               p.consumed_per_s ? Cell(*p.consumed_per_s) : Cell(),
+               p.clients.empty() ? Cell() : Cell(p.clients), p.reason.empty() ? Cell() : Cell(p.reason)});
   }
   return table;
 }

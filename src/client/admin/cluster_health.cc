@@ -43,6 +43,14 @@ class HealthCheck {
     return std::move(out_);
   }
 
+  Result<std::vector<Problem>> ask_brokers() {
+    for (const auto& [id, broker] : state_.brokers) {
+      if (broker.alive) out_.directories[id] = {};
+    }
+    TRY(add_own_problems());
+    return std::move(out_.problems);
+  }
+
  private:
   void add(std::string kind, int32_t node, std::string what, std::string why) {
     out_.problems.push_back({std::move(kind), node, std::move(what), std::move(why)});
@@ -114,6 +122,7 @@ class HealthCheck {
     for (const auto& [problem, nodes] : reporters) {
       std::string words = problem.first;
       std::ranges::replace(words, '_', ' ');
+      if (problem.first == "tiering_failing") words = "backups or tiered storage failing";
       add(problem.first, nodes.size() == 1 ? nodes[0] : -1,
           fmt::format("Broker {}: {}", first_names(nodes), words), problem.second);
     }
@@ -244,6 +253,10 @@ bool ClusterHealth::is_drained(int32_t broker) const {
 
 Result<ClusterHealth> check_cluster(Session& session, const ClusterState& state) {
   return HealthCheck(session, state).run();
+}
+
+Result<std::vector<Problem>> problems_of_brokers(Session& session, const ClusterState& state) {
+  return HealthCheck(session, state).ask_brokers();
 }
 
 }  // namespace millrace::client

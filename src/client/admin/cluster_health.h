@@ -28,5 +28,7 @@ struct ClusterHealth {
 /// Uses the brokers and the view of `state`. Waits only some seconds for nodes that do not answer. Errors: those of
 /// partition_health().
 Result<ClusterHealth> check_cluster(Session& session, const ClusterState& state);
+/// Only what the brokers report themselves, with one request to each.
+Result<std::vector<Problem>> problems_of_brokers(Session& session, const ClusterState& state);
 
 }  // namespace millrace::client

@@ -20,6 +20,9 @@ constexpr LagReason kLagRebalancing{
     "The group is assigning its partitions. Look for members that restart or exceed max.poll.interval.ms."};
 constexpr LagReason kLagNoMember{
     "no_member", "No member has the partition. Start a consumer that subscribes to the topic."};
+constexpr LagReason kLagMovedOutside{"moved",
+                                     "The offset has moved, but no member has the partition. It was reset, "
+                                     "or a consumer outside the group commits it."};
 constexpr LagReason kLagOpenTransaction{
     "open_transaction",
     "read_committed consumers wait for the end of a transaction. See \"millrace transaction list\"."};
@@ -46,6 +49,7 @@ struct LagEvidence {
   bool hot = false;
 
   int64_t produced() const { return first.end < 0 ? 0 : std::max<int64_t>(second.end - first.end, 0); }
+  bool had_member() const { return !first.owners.empty() || !second.owners.empty(); }
   int64_t consumed() const {
     return first.committed < 0 || second.committed < first.committed ? 0 : second.committed - first.committed;
   }
@@ -62,6 +66,7 @@ struct LagEvidence {
     if (first.owners != second.owners || (rebalancing && (!moved || second.owners.empty())))
       return &kLagRebalancing;
     if (second.owners.empty() && second.committed <= first.committed) return &kLagNoMember;
+    if (!had_member()) return &kLagMovedOutside;
     if (second.last_stable >= 0 && second.last_stable < first.end && second.committed <= second.last_stable &&
         reached(second.last_stable))
       return &kLagOpenTransaction;
@@ -146,7 +151,7 @@ LagExplanation explain_lag(GroupReading first, const GroupReading& second, const
     e.hot = others > 0 && e.produced() * others >= kHotFactor * (produced[at.topic] - e.produced());
     PartitionLag& p = out.partitions[at];
     p.produced_per_s = per_second(e.produced());
-    p.consumed_per_s = per_second(e.consumed());
+    if (e.had_member() || e.consumed() == 0) p.consumed_per_s = per_second(e.consumed());
     const auto delayed = throttling.clients.find(now.leader);
     for (const auto& [member, client_id] : now.owners) {
       if (delayed != throttling.clients.end() && delayed->second.contains(client_id)) e.throttled = true;

@@ -37,9 +37,9 @@ Throttling read_throttling(Session& session, const GroupReading& reading);
 struct PartitionLag {
   std::optional<int64_t> lag;  // records
   int64_t produced_per_s = 0;
-  int64_t consumed_per_s = 0;
-  std::string clients;  // the client ids of its members, separated by commas
-  std::string reason;   // a key of LagExplanation::reasons; empty if the group keeps up
+  std::optional<int64_t> consumed_per_s;  // unknown without a member: a reset looks like reading
+  std::string clients;                    // the client ids of its members, separated by commas
+  std::string reason;                     // a key of LagExplanation::reasons; empty if the group keeps up
 };
 
 struct LagExplanation {

@@ -363,7 +363,7 @@ def test_groups(tab, dev, name, beginning):
     consumer.commit(offsets=partitions, asynchronous=False)
     committed = lambda: [p.offset for p in consumer.committed(partitions, 30)]  # noqa: E731
     tab.go(f"/groups/{name}")
-    tab.form("Skip", "Reset")
+    tab.form("Skip", "Skip")
     assert committed() == [6, 5, 5]
     tab.form("Reset offsets", "Reset", {"To": "shift", "Number of offsets": "-3"})
     assert committed() == [3, 2, 2]
@@ -526,6 +526,11 @@ def test_a_topic_is_branched_and_restored(open_tab, way, folder):
         if tab.shell is None:
             tab.sees("Restored t from the point of")
         assert read(servers, "t") == values
+        console.api("DELETE", "topics/t")
+        console.api("POST", "topics/t", {})
+        tab.go("/backups", "name in use again")
+        tab.form("Restore", "Restore")
+        assert read(servers, "t-restored") == values
         for verb in "branch", "restore":
             assert "a copy would show them" in console.api("POST", f"topics/people/{verb}", {"as": "bare"}, 403)["message"]
 

@@ -27,10 +27,13 @@ def test_skip_does_not_rewind_a_group_that_has_moved(visit, platform):
         after = tab.page.get_by_label("Offset of work-0")
         assert_becomes(after.input_value, "901", "the preview")
         connection.commit_offset("g", "work", 2280)
-    tab.press("Reset")
+    tab.page.set_viewport_size({"width": 390, "height": 800})
+    tab.page.get_by_role("columnheader", name="Committed").wait_for(state="detached")
+    tab.sees("Skip records")
+    tab.press("Skip")
     tab.sees("the group's offset in work-0 has changed")
     assert_becomes(after.input_value, "2281", "the new preview")
-    tab.submit("Reset")
+    tab.submit("Skip")
     assert platform.api("GET", "groups/g")["partitions"][0]["committed"] == 2281
     tab.form("Reset offsets", "Reset", {"To": "offset", "Offset": "1,200"})
     assert platform.api("GET", "groups/g")["partitions"][0]["committed"] == 1200
@@ -59,6 +62,21 @@ def test_forms_of_a_topic_carry_what_they_showed(visit, platform):
     tab.press("Delete")
     tab.sees("deleted and created again")
     assert platform.api("GET", "topics?q=seen")["total"] == 1
+
+
+def test_a_deletion_takes_no_record_that_its_preview_has_not_counted(visit, platform):
+    produce(platform.servers, "busy", ["old"] * 3)
+    tab = visit(platform.console.url, "/topics/busy")
+    tab.press("Delete")
+    tab.enter({CONFIRM: "busy"})
+    tab.sees("up to 3 records")
+    produce(platform.servers, "busy", ["new"])
+    tab.press("Delete")
+    tab.sees("partition 0 has got new records", "up to 4 records")
+    produce(platform.servers, "busy", ["newer"])
+    tab.enter({"Also delete records that still arrive": True})
+    tab.submit("Delete")
+    assert platform.api("GET", "topics?q=busy")["total"] == 0
 
 
 def test_an_import_whose_answer_is_lost_stores_each_line_once(visit, platform, in_folder):

@@ -33,7 +33,7 @@ def test_a_lost_store_and_a_dead_source_are_in_every_list(visit, folder):
         tab.go("/mirrors/m", "1 topic paused")
         assert tab.figure("Lag") == UNKNOWN
         tab.go("/topics/running", "mirrored", "Show its mirror")
-        tab.lacks("Produce")
+        assert tab.page.get_by_role("button", name="Produce", exact=True).count() == 0
         tab.page.keyboard.press("Control+k")
         tab.page.get_by_role("option", name="m mirror").wait_for()
 
@@ -45,7 +45,7 @@ def test_a_lost_store_and_a_dead_source_are_in_every_list(visit, folder):
         tab.form("Back up now", "Back up", closes=False)
         assert "object store" in tab.page.locator("dialog").get_by_role("alert").inner_text()
         tab.go("/backups", "does not exist")
-        tab.go("/", "Broker 1: tiering failing", "Broker 1: mirror failing")
+        tab.go("/", "Broker 1: backups or tiered storage failing", "Broker 1: mirror failing")
         tab.lacks("All is well")
         listed = json.loads(millrace(node, "cluster", "status", "--json")[1])["problems"]
         assert [problem["kind"] for problem in listed] == ["mirror_failing", "tiering_failing"]
@@ -53,6 +53,37 @@ def test_a_lost_store_and_a_dead_source_are_in_every_list(visit, folder):
             assert f'millrace_problem{{kind="{problem["kind"]}"}} 1' in node.get("/metrics")[1]
         assert "mirror m" in node.get("/health")[1]
         tab.go("/mirrors", "failing")
+
+
+def test_a_reset_does_not_count_as_reading(platform):
+    produce(platform.servers, "passed", ["x"] * 3000)
+
+    def figures():
+        return [(entry["lag"], entry["rate"]) for row in platform.api("GET", "groups?q=reset")["rows"] for entry in row["inputs"]]
+
+    def partition():
+        return platform.api("GET", "groups/reset")["partitions"][0]
+
+    with platform.connect() as connection:
+        connection.commit_offset("reset", "passed", 0)
+    assert_becomes(lambda: (figures(), partition()["reason"]), ([(3000, 0)], "no_member"), "the figures", 60)
+    platform.api("PUT", "groups/reset/offsets", {"offsets": [{"topic": "passed", "partition": 0, "from": 0, "to": 2000}]})
+    assert partition().items() >= {"reason": "moved", "consumed": None}.items()
+    assert eventually(lambda: platform.api("GET", "groups/reset")["history"]["values"][-1] == 1000, 60)
+    assert figures() == [(1000, 0)]
+
+
+def test_a_paused_broker_leaves_no_old_rate(visit, folder):
+    with Broker(folder).start() as broker:
+        servers = f"127.0.0.1:{broker.port}"
+        with Service(folder, "console", servers, ["client.request.timeout.ms=2000"]).start() as console:
+            tab = visit(console.http.url, "/")
+            assert eventually(lambda: produce(servers, "t", ["x"] * 500) or tab.figure("Written")[0] in "123456789", 60)
+            broker.process.send_signal(signal.SIGSTOP)
+            assert_becomes(lambda: (tab.figure("Written"), tab.figure("Read")), (UNKNOWN, UNKNOWN), "the rates", 90)
+            tab.lacks("All is well")
+            broker.process.send_signal(signal.SIGCONT)
+            tab.sees("All is well")
 
 
 def test_lost_brokers(visit, folder):

@@ -15,16 +15,22 @@ namespace {
 
 constexpr int32_t kCopyWaitMs = 20'000;
 
+/// Empty if no broker has one.
+Result<std::string> store_problem(const Call& call) {
+  TRY_ASSIGN(const client::ClusterState state, client::read_cluster(call.session()));
+  TRY_ASSIGN(const std::vector<client::Problem> problems, client::problems_of_brokers(call.session(), state));
+  const auto store = std::ranges::find(problems, "tiering_failing", &client::Problem::kind);
+  return store == problems.end() ? std::string() : store->why;
+}
+
 /// A store that hangs shows only as a timeout here, but the brokers know more.
 Result<wire::BackupResponse> ask_and_explain(const Call& call, BackupAction action,
                                              wire::BackupRequest request) {
   Result<wire::BackupResponse> response =
       client::ask_backup(call.session(), action, std::move(request), kCopyWaitMs);
   if (response.ok() || !client::is_transient(response.code())) return response;
-  TRY_ASSIGN(const client::ClusterState state, client::read_cluster(call.session()));
-  TRY_ASSIGN(const client::ClusterHealth health, client::check_cluster(call.session(), state));
-  const auto store = std::ranges::find(health.problems, "tiering_failing", &client::Problem::kind);
-  const std::string cause = store == health.problems.end() ? response.error().message : store->why;
+  TRY_ASSIGN(std::string cause, store_problem(call));
+  if (cause.empty()) cause = response.error().message;
   return Error(response.code(),
                fmt::format("The brokers could not finish this with the object store: {}.", cause));
 }
@@ -37,16 +43,22 @@ Answer get_backups(const Call& call) {
   TRY(listed);
   Json times = Json::array();
   for (const auto& point : std::views::reverse(listed->points)) times.push_back(point.time_ms);
-  return json_answer({{"points", std::move(times)},
-                      {"now_ms", call.session().wall_ms()},
-                      {"problem", listed->error_message.value_or("")}});
+  std::string problem = listed->error_message.value_or("");
+  if (problem.empty()) {
+    TRY_ASSIGN(problem, store_problem(call));
+  }
+  return json_answer(
+      {{"points", std::move(times)}, {"now_ms", call.session().wall_ms()}, {"problem", problem}});
 }
 
 Answer get_deleted_topics(const Call& call) {
   TRY_ASSIGN(const wire::BackupResponse found, ask_and_explain(call, BackupAction::list_deleted, {}));
+  TRY_ASSIGN(const client::ClusterView view, call.session().metadata(std::nullopt));
   Json rows = Json::array();
   for (const auto& [topic, point] : std::views::zip(found.topics, found.points))
-    rows.push_back({{"name", topic.name}, {"time_ms", point.time_ms}});
+    rows.push_back({{"name", topic.name},
+                    {"time_ms", point.time_ms},
+                    {"is_name_taken", view.topic(topic.name) != nullptr}});
   return json_answer(std::move(rows));
 }
 

@@ -134,7 +134,7 @@ Answer get_group(const Call& call) {
          {"lag_ms", timed ? Json(std::max<int64_t>(call.session().wall_ms() - since[where], 0)) : Json()},
          {"client", at.owners.empty() ? "" : at.owners.begin()->second},
          {"produced", explained ? Json(why.partitions[where].produced_per_s) : Json()},
-         {"consumed", explained ? Json(why.partitions[where].consumed_per_s) : Json()},
+         {"consumed", explained ? or_null(why.partitions[where].consumed_per_s) : Json()},
          {"reason", explained ? Json(why.partitions[where].reason) : Json()}});
   }
   for (const client::GroupDescription::Member& m : now.group.members) {

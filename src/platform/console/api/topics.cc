@@ -160,9 +160,20 @@ Answer trim_topic(const Call& call) {
   return json_answer();
 }
 
+/// The body's `ends` has the end of each partition that the preview has counted, or null where that was not known.
 Answer delete_topic(const Call& call) {
   TRY(client::check_not_service_topic(call.session(), call.name()));
-  TRY(call.topic());
+  TRY_ASSIGN(const client::TopicInfo topic, call.topic());
+  if (const Json& seen = member(call.body, "ends"); seen.is_array()) {
+    const std::vector<int64_t> ends = offsets_of(call.session(), {&topic}, client::kLatest)[topic.name];
+    for (size_t i = 0; i < ends.size(); ++i) {
+      const Json end = i < seen.size() ? seen[i] : Json(0);
+      if (!end.is_number_integer()) continue;
+      if (ends[i] < 0) return changed_since_preview(fmt::format("partition {} does not answer", i));
+      if (ends[i] > end.get<int64_t>())
+        return changed_since_preview(fmt::format("partition {} has got new records", i));
+    }
+  }
   TRY(client::delete_topic(call.session(), call.name()));
   return json_answer();
 }

@@ -102,9 +102,11 @@ class Surveying {
       for (const auto& group : response.groups) {
         for (const auto& topic : group.topics) {
           for (const auto& p : topic.partitions) {
-            if (p.error_code == 0 && p.committed_offset >= 0)
-              out_.groups[group.group_id].inputs[topic.name].committed[p.partition_index] =
-                  p.committed_offset;
+            if (p.error_code != 0 || p.committed_offset < 0) continue;
+            Survey::Input& input = out_.groups[group.group_id].inputs[topic.name];
+            input.committed[p.partition_index] = p.committed_offset;
+            if (p.committed_leader_epoch >= 0)
+              with_epoch_.insert({group.group_id, topic.name, p.partition_index});
           }
         }
       }
@@ -128,6 +130,7 @@ class Surveying {
     const auto old = before_.groups.find(group);
     const bool known = old != before_.groups.end() && old->second.inputs.contains(name);
     input.lag = input.consumed = 0;
+    int64_t unexplained = 0;  // offsets that a reset may have passed
     for (const auto& [partition, committed] : input.committed) {
       const auto index = static_cast<size_t>(partition);
       const int64_t end = index < topic.ends.size() ? topic.ends[index] : -1;
@@ -136,16 +139,29 @@ class Surveying {
       input.lag = add(input.lag, end - committed);
       if (!known) continue;
       const auto& earlier = old->second.inputs.at(name).committed;
+      const bool is_read = old->second.members != 0 || out_.groups.at(group).members != 0 ||
+                           with_epoch_.contains({group, name, partition});
       if (const auto at = earlier.find(partition); at != earlier.end())
-        input.consumed += std::max<int64_t>(committed - at->second, 0);
+        (is_read ? input.consumed : unexplained) += std::max<int64_t>(committed - at->second, 0);
     }
+    if (known) count_if_regular(old->second.inputs.at(name), unexplained, input);
     if (const auto lag = reported_lags_.find({group, name}); input.lag && lag != reported_lags_.end())
       input.lag = lag->second;
+  }
+
+  /// A consumer that chooses its own partitions is no member either. Unlike a reset, it commits again and again.
+  void count_if_regular(const Survey::Input& earlier, int64_t offsets, Survey::Input& input) const {
+    constexpr int64_t kCommitGapMsMax = 300'000, kMovesMin = 3;
+    input.moves = out_.wall_ms - earlier.moved_ms <= kCommitGapMsMax ? earlier.moves : 0;
+    input.moved_ms = offsets > 0 ? out_.wall_ms : earlier.moved_ms;
+    if (offsets > 0 && ++input.moves >= kMovesMin) input.consumed += offsets;
   }
 
   client::Session& session_;
   const Survey& before_;
   Survey out_;
+  // By group, topic and partition. A consumer commits the leader epoch of its last record, and a reset none.
+  std::set<std::tuple<std::string, std::string, int32_t>> with_epoch_;
   std::map<std::pair<std::string, std::string>, int64_t>
       reported_lags_;  // of share groups, by group and topic
 };

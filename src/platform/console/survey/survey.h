@@ -26,6 +26,8 @@ struct Survey {
     std::map<int32_t, int64_t> committed{};
     int64_t consumed = 0;  ///< offsets since the survey before
     Figure lag = 0;
+    int64_t moves = 0;  ///< recent surveys that have found higher offsets and no sign of a consumer
+    int64_t moved_ms = 0;
   };
   struct Group {
     Figure members{};

@@ -2,7 +2,6 @@
 import { change, pathOf, useDetail, usePoll } from "../lib/api";
 import { command, count, duration, moment, named, option, time, unknown } from "../lib/format";
 import { go, link } from "../lib/location";
-import type { Cluster } from "../lib/shapes";
 import { Action, type Close, Field, Form, useFields } from "../parts/form";
 import { Empty, Failure, Notice, Page, announce } from "../parts/layout";
 import { Table } from "../parts/table";
@@ -16,7 +15,7 @@ interface Points {
   problem: string;
 }
 /** `time_ms` is that of the newest point that has it. */
-type DeletedTopic = { name: string; time_ms: number };
+type DeletedTopic = { name: string; time_ms: number; is_name_taken: boolean };
 type Point = { time_ms: number; warning: string };
 
 export const useStoreStatus = (name: string | undefined) =>
@@ -41,7 +40,11 @@ export function Branch({ name, close }: Close & { name: string }) {
 const warningOf = (point: Point) => point.warning && ` Note: ${point.warning}.`;
 
 function Restore({ points, of, close }: Close & { points: number[]; of?: DeletedTopic }) {
-  const [form, bind] = useFields({ name: of?.name ?? "", as: "", at: `${of?.time_ms ?? ""}` });
+  const [form, bind] = useFields({
+    name: of?.name ?? "",
+    as: of?.is_name_taken ? `${of.name}-restored` : "",
+    at: `${of?.time_ms ?? ""}`,
+  });
   const as = form.as || form.name;
   const submit = async () => {
     const used = await change<Point>("POST", pathOf("topics", form.name, "/restore"), { as, at_ms: form.at });
@@ -86,8 +89,6 @@ export function Backups() {
   const found = usePoll<Points>("backups", 5000);
   const data = found.data?.disabled ? undefined : found.data;
   const deleted = usePoll<DeletedTopic[]>(!!data && "backups/deleted", 10_000);
-  const cluster = usePoll<Cluster>(!!data && "cluster");
-  const problem = data?.problem || cluster.data?.problems.find((p) => p.kind === "tiering_failing")?.why;
   const age = (ms?: number) => (data && ms !== undefined ? `${duration(Math.max(data.now_ms - ms, 0))} ago` : unknown);
   const restore = (label: string, of?: DeletedTopic) => (
     <Action
@@ -120,17 +121,23 @@ export function Backups() {
       {found.data?.disabled && <Empty>{found.data.disabled}</Empty>}
       {data && (
         <>
-          {problem && <Notice tone="bad">{problem}</Notice>}
-          <Failure of={cluster} />
+          {data.problem && <Notice tone="bad">{data.problem}</Notice>}
           <h2>Deleted topics that can be restored</h2>
           <Failure of={deleted} />
           <Table
             label="Deleted topics"
             rows={deleted.data}
-            empty="None. If the name of a deleted topic is in use again, choose “Restore a topic” and an earlier point."
+            empty="None."
             columns={[
-              { title: "Topic", cell: (t) => t.name },
-              { title: "Last point (UTC)", width: 176, cell: (t) => time(t.time_ms).slice(0, 19) },
+              {
+                title: "Topic",
+                cell: (t) => (
+                  <>
+                    {t.name} {t.is_name_taken && <span class="tag">name in use again</span>}
+                  </>
+                ),
+              },
+              { title: "Last point (UTC)", minor: true, width: 176, cell: (t) => time(t.time_ms).slice(0, 19) },
               { title: "Change", width: 100, cell: (t) => restore("Restore", t) },
             ]}
           />

@@ -117,7 +117,7 @@ export function GroupsPage() {
   );
 }
 
-/** With `skips`, it begins as a reset that skips the next record of this partition. */
+/** With `skips`, it only moves this partition forward. */
 function Reset({ name, group, skips, close }: Close & { name: string; group: Group; skips?: Group["partitions"][0] }) {
   type Row = { topic: string; partition: number; from: Long | null; to: Long; end: Long | null };
   const [form, bind] = useFields({
@@ -128,7 +128,7 @@ function Reset({ name, group, skips, close }: Close & { name: string; group: Gro
     time: "",
   });
   const input = { time: form.time, offset: form.number, shift: form.number }[form.to]?.trim();
-  const problem = input && (form.to === "time" ? timeProblem(input) : numberProblem(input, form.to === "shift"));
+  const problem = input && (form.to === "time" ? timeProblem(input) : numberProblem(input, form.to === "shift" && !skips));
   const value = input && (form.to === "time" ? String(parseTime(input)) : plainNumber(input));
   const preview = usePreview<Row[]>(pathOf("groups", name, "/preview"), value === "" || problem ? null : { ...form, value });
   const [typed, setTyped] = useState<Record<string, string>>({});
@@ -140,8 +140,8 @@ function Reset({ name, group, skips, close }: Close & { name: string; group: Gro
   const partitions = group.partitions.filter((p) => !form.topic || p.topic === form.topic).map((p) => `${p.partition}`);
   return (
     <Form
-      title="Reset offsets"
-      verb="Reset"
+      title={skips ? "Skip records" : "Reset offsets"}
+      verb={skips ? "Skip" : "Reset"}
       wide
       close={close}
       disabled={chosen.length === 0 || !!badOffset}
@@ -159,39 +159,45 @@ function Reset({ name, group, skips, close }: Close & { name: string; group: Gro
       )}
     >
       {group.members.length > 0 && <Notice tone="warn">The group has members. Stop its consumers first.</Notice>}
-      <div class="pair">
-        <Field
-          label="Topic"
-          options={{ "": "All topics", ...Object.fromEntries(group.partitions.map((p) => [p.topic, p.topic])) }}
-          value={form.topic}
-          set={(topic) => (bind("topic").set(topic), bind("partition").set(""))}
-        />
-        <Field
-          label="Partition"
-          options={{ "": "All partitions", ...Object.fromEntries(partitions.map((id) => [id, id])) }}
-          {...bind("partition")}
-        />
-      </div>
-      <div class="pair">
-        <Field
-          label="To"
-          options={{
-            earliest: "The oldest record",
-            latest: "The end",
-            time: "A time",
-            offset: "An offset",
-            shift: "Forward or back by a number of offsets",
-          }}
-          {...bind("to")}
-        />
-        {form.to === "time" ? (
-          <Field label="Time (UTC)" placeholder={timeExample} problem={problem} {...bind("time")} />
-        ) : (
-          value !== undefined && (
-            <Field label={form.to === "shift" ? "Number of offsets" : "Offset"} problem={problem} {...bind("number")} />
-          )
-        )}
-      </div>
+      {skips ? (
+        <Field label="Number of offsets" problem={problem} {...bind("number")} />
+      ) : (
+        <>
+          <div class="pair">
+            <Field
+              label="Topic"
+              options={{ "": "All topics", ...Object.fromEntries(group.partitions.map((p) => [p.topic, p.topic])) }}
+              value={form.topic}
+              set={(topic) => (bind("topic").set(topic), bind("partition").set(""))}
+            />
+            <Field
+              label="Partition"
+              options={{ "": "All partitions", ...Object.fromEntries(partitions.map((id) => [id, id])) }}
+              {...bind("partition")}
+            />
+          </div>
+          <div class="pair">
+            <Field
+              label="To"
+              options={{
+                earliest: "The oldest record",
+                latest: "The end",
+                time: "A time",
+                offset: "An offset",
+                shift: "Forward or back by a number of offsets",
+              }}
+              {...bind("to")}
+            />
+            {form.to === "time" ? (
+              <Field label="Time (UTC)" placeholder={timeExample} problem={problem} {...bind("time")} />
+            ) : (
+              value !== undefined && (
+                <Field label={form.to === "shift" ? "Number of offsets" : "Offset"} problem={problem} {...bind("number")} />
+              )
+            )}
+          </div>
+        </>
+      )}
       {preview.error && <Notice tone="bad">{preview.error}</Notice>}
       <Table
         label="Preview"
@@ -254,7 +260,7 @@ const Lags = ({ name, group }: { name: string; group: Group }) => (
               <State is={p.reason || "keeping up"} />
             ),
         },
-        { title: "Lag", width: 70, number: true, cell: (p) => count(p.lag) },
+        { title: "Lag", width: phone.matches ? 60 : 70, number: true, cell: (p) => count(p.lag) },
         {
           minor: true,
           title: "Oldest unread",

@@ -141,11 +141,11 @@ export function Overview() {
   const alive = brokers.filter((b) => b.state === "alive").length;
   const bootstrap = brokers.map((b) => b.address).join(",");
   const address = (text: string | null) =>
-    text && (
+    text ? (
       <>
         <code>{text}</code> <Copy text={text} />
       </>
-    );
+    ) : null;
   const healthy = `${unchecked.length ? "No problem is known" : "All is well"}: ${alive === 1 ? "the broker runs" : `all ${alive} brokers run`}, and every replica is in sync.`;
   return (
     <Page
@@ -224,7 +224,7 @@ export function Overview() {
           <Card title="For clients">
             <Facts
               of={{
-                "bootstrap.servers": address(bootstrap),
+                "bootstrap.servers": address(bootstrap) ?? unknown,
                 "Schema registry": address(session.registry),
                 Connect: address(session.connect),
                 SQL: address(session.sql),

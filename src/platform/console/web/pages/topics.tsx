@@ -1,4 +1,5 @@
 // The list of topics, and one topic.
+import { useState } from "preact/hooks";
 import { type Long, change, pathOf, readData, useDetail, usePoll, withQuery } from "../lib/api";
 import {
   bytes,
@@ -17,7 +18,7 @@ import {
 } from "../lib/format";
 import { go, link, param } from "../lib/location";
 import { type Groups, type Listed, type Mirror, type Topic, type TopicRow, topicPath, useSession } from "../lib/shapes";
-import { Action, type Close, Field, Form, pairsOf, useFields, useSeen } from "../parts/form";
+import { Action, Check, type Close, Field, Form, pairsOf, useFields, useSeen } from "../parts/form";
 import { Empty, Failure, Nothing, Notice, Page, Search, State, Switch, Tabs } from "../parts/layout";
 import { SettingButton, Settings } from "../parts/settings";
 import { Listing, RowLink, Table, phone, useListing } from "../parts/table";
@@ -156,7 +157,7 @@ const offsetsIn = (partitions: Topic["partitions"], limit = Infinity) =>
     ),
   );
 
-/** Without a `limit`, the whole topic goes. */
+/** Without a `limit`, all records go, also those that arrive later. */
 function Deletion({ of, limit }: { of: Topic["partitions"]; limit?: number }) {
   const offsets = offsetsIn(of, limit);
   return (
@@ -216,6 +217,8 @@ function Trim({ close, ...shown }: Close & { topic: Topic }) {
 
 function Delete({ topic, close }: Close & { topic: Topic }) {
   const seen = useSeen(topic);
+  const [takesLater, setTakesLater] = useState(false);
+  const body = takesLater ? {} : { ends: seen.partitions.map((p) => p.end) };
   return (
     <Form
       title="Delete the topic"
@@ -223,9 +226,12 @@ function Delete({ topic, close }: Close & { topic: Topic }) {
       confirm={topic.name}
       close={close}
       command={command("topic", "delete", named(topic.name), "--yes")}
-      submit={() => change("DELETE", topicPath(seen)).then(() => go("topics"))}
+      submit={() => change("DELETE", topicPath(seen), body).then(() => go("topics"))}
     >
-      <Deletion of={(seen.id === topic.id ? topic : seen).partitions} />
+      <Deletion of={seen.partitions} limit={takesLater ? undefined : Infinity} />
+      <Check checked={takesLater} set={setTakesLater}>
+        Also delete records that still arrive
+      </Check>
     </Form>
   );
 }

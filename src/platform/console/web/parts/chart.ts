@@ -22,6 +22,7 @@ export function mount(element: HTMLElement, props: () => ChartProps): Widget {
       ...size(),
       padding: [8, 28, 0, 0],
       cursor: { y: false, drag: { x: false } },
+      legend: { markers: { dash: (_, series) => (series === 1 ? "solid" : "dashed") } },
       scales: { y: { range: (_, __, most) => [0, Math.max(most * 1.15, 1)] } },
       axes: [
         { ...axis, grid: { show: false }, size: 26, space: 90, values: (_, ticks) => ticks.map(clock) },

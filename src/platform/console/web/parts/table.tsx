@@ -119,7 +119,7 @@ export function Table<Row>({ label, columns: offered, rows, empty, selected, key
                   const content = column.cell(row);
                   const title = typeof content === "string" && content.length > 12 ? content.slice(0, 500) : undefined;
                   return (
-                    <td class={column.number ? "number" : column.mono ? "mono" : ""} title={title}>
+                    <td key={offered.indexOf(column)} class={column.number ? "number" : column.mono ? "mono" : ""} title={title}>
                       {content}
                     </td>
                   );
