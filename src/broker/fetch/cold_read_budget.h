@@ -29,6 +29,8 @@ class ColdReadBudget {
     ~Share() { resize(0); }
     explicit operator bool() const { return budget_ != nullptr; }
 
+    /// A share of no bytes in the same budget.
+    Share another() const { return Share(budget_, 0); }
     /// Sets the share to the size actually read. One large batch can make that more than was reserved.
     void resize(size_t bytes) {
       if (budget_ == nullptr) return;

@@ -10,11 +10,25 @@ namespace {
 constexpr size_t kColdAnswerMax = 4 << 20;
 // ... or this much, if slow consumers have used up the budget, so that every consumer makes progress.
 constexpr size_t kColdAnswerLeast = 64 * 1024;
+// Each read may have to open a log, so this limits the time that one answer takes.
+constexpr size_t kReadsPerAnswerMax = 500;
 
 }  // namespace
 
 ColdReads ColdReads::plan_on_disk(const FetchState& fetch, bool would_answer) {
-  return ColdReads(fetch, would_answer, false, [](const Read& read) { return read.what.bytes_max; });
+  ColdReads planned(fetch, would_answer, false, [](const Read& read) { return read.what.bytes_max; });
+  if (planned.empty()) return planned;
+  // How much a partition has is not known before it is read, so those behind get what the planned reads leave.
+  for (size_t i = planned.reads_.back().entry + 1;
+       i < fetch.entries.size() && planned.reads_.size() < kReadsPerAnswerMax; ++i) {
+    const FetchEntry& e = fetch.entries[i];
+    if (e.cold_limit <= e.cold_in_vain || e.is_remote) continue;
+    planned.reads_.push_back({.entry = i,
+                              .what = {e.partition, e.from, e.cold_limit, false, fetch.isolation, e.check},
+                              .share = planned.reads_.front().share.another(),
+                              .takes_rest = true});
+  }
+  return planned;
 }
 
 ColdReads ColdReads::take_from_store(const FetchState& fetch, bool would_answer,
@@ -64,15 +78,23 @@ ColdReads::ColdReads(const FetchState& fetch, bool would_answer, bool is_remote,
 }
 
 void ColdReads::run() {
+  size_t rest = 0;
+  size_t done = 0;
   for (Read& r : reads_) {
+    if (!r.takes_rest) rest += r.what.bytes_max;
+    if (rest == 0) break;
+    ++done;
+    r.what.bytes_max = std::min(r.what.bytes_max, r.takes_rest ? rest : SIZE_MAX);
     Result<partition::Fetched> fetched = r.what.from_disk(r.offsets);
     if (!fetched) {
       r.result = fetched.error();
       continue;
     }
+    rest -= r.takes_rest && fetched->bytes == 0 ? rest : std::min(rest, fetched->bytes);
     r.share.resize(fetched->bytes);
     r.result = tier::Batches{Slice(std::move(fetched->verified)), std::move(fetched->aborted)};
   }
+  reads_.resize(done);
 }
 
 size_t ColdReads::deliver(FetchState& fetch) {

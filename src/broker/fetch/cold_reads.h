@@ -33,6 +33,7 @@ class ColdReads {
     size_t entry = 0;
     ColdRead what{};
     ColdReadBudget::Share share;
+    bool takes_rest = false;  // has no room of its own in the answer
     partition::Offsets offsets{};
     Result<tier::Batches> result = ErrorCode::unknown_server_error;
   };

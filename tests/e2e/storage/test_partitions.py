@@ -6,10 +6,12 @@ limit throughout. No times are judged here: bench/partitions prints them.
 
 import os
 import pathlib
+import re
+import subprocess
 
 import pytest
 
-from lib.harness import DELETE_TOPICS, Broker, Connection, array, batch, i32, text
+from lib.harness import BINARY, DELETE_TOPICS, Broker, Connection, array, batch, i32, text
 
 COUNT = 2000
 EACH = 100  # partitions of a topic
@@ -135,3 +137,17 @@ def test_many_partitions_in_few_descriptors(folder):
         error = c.produce(victim[0], batch([b"lost"]), victim[1])[0]
         assert error != 0, "a written partition whose directory is gone is not taken for an empty one"
     broker.stop(60)
+
+
+def test_small_partitions_are_read_from_the_disk_together(folder):
+    with Broker(folder, "cold").start() as broker:
+        with broker.connect() as c:
+            assert c.create_topic("small", EACH) == 0
+            for p in range(EACH):
+                assert c.produce("small", batch([b"%d" % p]), p, 1)[0] == 0
+        assert broker.stop() == 0
+        broker.start()
+        command = [BINARY, "consume", "small", "--exit-at-end", "-b", f"127.0.0.1:{broker.port}"]
+        values = subprocess.run(command, capture_output=True, timeout=60, check=True).stdout.split()
+        assert sorted(map(int, values)) == list(range(EACH))
+        assert 0 < int(re.search(r'millrace_requests_total{api="Fetch"} (\d+)', broker.metrics())[1]) < 10
