@@ -13,46 +13,56 @@ constexpr int64_t kGatherMs = 2;  // proposals within this time are sent togethe
 // otherwise have to change all partitions before it could answer anything else.
 constexpr size_t kProposalsOfCluster = 4'000;
 
-/// The data loop that fetches from `leader`.
-io::Loop* loop_of(const std::vector<io::Loop*>& data_loops, BrokerId leader) {
-  return data_loops[static_cast<size_t>(leader.v) % data_loops.size()];
-}
-
 }  // namespace
 
 void Replication::set_broker_epoch(BrokerEpoch epoch) {
   broker_epoch_ = epoch;
-  for (const auto& [leader, fetcher] : fetchers_) fetcher->set_broker_epoch(epoch);
+  for (const auto& [id, leader] : leaders_) {
+    for (const Lane& lane : leader.lanes)
+      if (lane.fetcher) lane.fetcher->set_broker_epoch(epoch);
+  }
 }
 
-std::shared_ptr<partition::ReplicaFetcher> Replication::fetcher_of(BrokerId leader) {
-  const std::optional<io::Endpoint> at = env_.address(leader);
+// All leaders together get about one lane for each loop. More would only make the fetches smaller.
+Replication::Source Replication::next_source(BrokerId leader) {
+  const size_t loops = env_.data_loops.size();
+  const size_t others = std::max<size_t>(env_.broker_count(), 2) - 1;
+  Leader& known = leaders_[leader];
+  const size_t lane = known.next_lane++ % ((loops + others - 1) / others);
+  while (known.lanes.size() <= lane) known.lanes.push_back({env_.data_loops[next_loop_++ % loops]});
+  return {leader, lane};
+}
+
+std::shared_ptr<partition::ReplicaFetcher> Replication::fetcher_of(const Source& source) {
+  const std::optional<io::Endpoint> at = env_.address(source.leader);
   if (!at) return nullptr;
-  std::shared_ptr<partition::ReplicaFetcher>& fetcher = fetchers_[leader];
+  auto& [loop, fetcher] = lane_of(source);
   if (fetcher && !ledger::same_address(fetcher->at(), *at)) {
     fetcher->close();
     fetcher = nullptr;
     for (const auto& [partition, followed] : followed_)
-      if (followed == leader) homeless_.insert(partition);
+      if (followed == source) homeless_.insert(partition);
   }
   if (!fetcher) {
     fetcher = std::make_shared<partition::ReplicaFetcher>(
-        partition::ReplicaFetcher::Environment{loop_of(env_.data_loops, leader), env_.network, env_.disk,
-                                               env_.clock, env_.trace, env_.self, env_.throttle,
+        partition::ReplicaFetcher::Environment{loop, env_.network, env_.disk, env_.clock, env_.trace,
+                                               env_.self, env_.throttle,
                                                [this, alive = alive_](BrokerId node, link::PeerNews news) {
                                                  env_.loop->post([this, alive, node, news] {
                                                    if (*alive && !closed_) env_.on_news(node, news);
                                                  });
                                                },
                                                env_.login, env_.quorum},
-        leader, *at, env_.settings());
+        source.leader, *at, env_.settings());
     fetcher->set_broker_epoch(broker_epoch_);
   }
   return fetcher;
 }
 
 void Replication::update_addresses() {
-  for (const auto& [leader, fetcher] : fetchers_) (void)fetcher_of(leader);
+  for (const auto& [id, leader] : leaders_) {
+    for (size_t lane = 0; lane < leader.lanes.size(); ++lane) (void)fetcher_of({id, lane});
+  }
   if (!homeless_.empty()) arm_tick();
 }
 
@@ -60,8 +70,7 @@ void Replication::leave_fetcher(const PartitionRef& partition) {
   homeless_.erase(partition);
   const auto it = followed_.find(partition);
   if (it == followed_.end()) return;
-  if (const auto f = fetchers_.find(it->second); f != fetchers_.end() && f->second)
-    f->second->forget(partition);
+  if (const auto& fetcher = lane_of(it->second).fetcher) fetcher->forget(partition);
   followed_.erase(it);
 }
 
@@ -69,30 +78,17 @@ void Replication::follow(const PartitionRef& partition, BrokerId leader) {
   if (closed_) return;
   led_.erase(partition);
   const auto before = followed_.find(partition);
-  const BrokerId left = before == followed_.end() || before->second == leader ? kNoBroker : before->second;
-  if (left != kNoBroker) leave_fetcher(partition);
+  const bool stays = before != followed_.end() && before->second.leader == leader;
+  if (!stays) leave_fetcher(partition);
   if (leader == kNoBroker || leader == env_.self) return;
-  followed_.erase(partition);  // replaces an earlier entry
-  followed_.emplace(partition, leader);
-  const auto begin = [this, partition, leader] {
-    if (const auto fetcher = fetcher_of(leader)) {
-      homeless_.erase(partition);
-      fetcher->follow(partition);
-    } else {
-      homeless_.insert(partition);
-    }
-    arm_tick();
-  };
-  if (left == kNoBroker) return begin();
-  // The old fetcher may still have to begin with this partition, on its own loop. If the new one began first,
-  // the partition would then accept the old one as its fetcher, and the new one would never fetch it.
-  loop_of(env_.data_loops, left)->post([this, alive = alive_, control = env_.loop, partition, leader, begin] {
-    control->post([this, alive, partition, leader, begin] {
-      if (!*alive || closed_) return;
-      const auto now = followed_.find(partition);
-      if (now != followed_.end() && now->first == partition && now->second == leader) begin();
-    });
-  });
+  if (!stays) followed_.emplace(partition, next_source(leader));
+  if (const auto fetcher = fetcher_of(followed_.at(partition))) {
+    homeless_.erase(partition);
+    fetcher->follow(partition, ++last_ticket_);
+  } else {
+    homeless_.insert(partition);
+  }
+  arm_tick();
 }
 
 void Replication::lead(const PartitionRef& partition) {
@@ -126,7 +122,7 @@ void Replication::tick() {
   if (closed_) return;
   for (const PartitionRef& p : led_) collect(p);
   for (const PartitionRef& p : std::exchange(homeless_, {})) {
-    if (const auto it = followed_.find(p); it != followed_.end()) follow(p, BrokerId(it->second));
+    if (const auto it = followed_.find(p); it != followed_.end()) follow(p, BrokerId(it->second.leader));
   }
   if (!led_.empty() || !homeless_.empty()) arm_tick();
 }
@@ -205,9 +201,10 @@ void Replication::on_answer(const std::map<Key, Proposed>& asked,
 void Replication::close() {
   closed_ = true;
   *alive_ = false;
-  for (const auto& [leader, fetcher] : fetchers_)
-    if (fetcher) fetcher->close();
-  fetchers_.clear();
+  for (const auto& [id, leader] : std::exchange(leaders_, {})) {
+    for (const Lane& lane : leader.lanes)
+      if (lane.fetcher) lane.fetcher->close();
+  }
   followed_.clear();
   homeless_.clear();
   led_.clear();

@@ -1,6 +1,6 @@
 // Replication on one broker: from which leader each followed partition is fetched, and how the ISR changes of
 // the partitions led here are sent to the controller. Runs on the control loop; the fetchers run on data
-// loops.
+// loops. Each leader has a few fetchers, so that all loops on both sides share the work.
 #pragma once
 
 #include <functional>
@@ -49,7 +49,7 @@ class Replication {
   void follow(const PartitionRef& partition, BrokerId leader);
   bool follows(const PartitionRef& partition, BrokerId leader) const {
     const auto it = followed_.find(partition);
-    return it == followed_.end() ? leader == kNoBroker : it->second == leader;
+    return it == followed_.end() ? leader == kNoBroker : it->second.leader == leader;
   }
   /// Call it when Environment::address may give other results. Moves the fetchers of leaders that have moved.
   void update_addresses();
@@ -69,6 +69,21 @@ class Replication {
     uint64_t number = 0;
   };
   using Key = std::pair<Uuid, int32_t>;
+  /// One connection to a leader.
+  struct Lane {
+    io::Loop* loop = nullptr;
+    std::shared_ptr<partition::ReplicaFetcher> fetcher{};  // null until the leader's address is known
+  };
+  struct Leader {
+    std::vector<Lane> lanes;
+    size_t next_lane = 0;
+  };
+  /// Where a partition is fetched. It keeps its lane as long as it keeps its leader.
+  struct Source {
+    BrokerId leader;
+    size_t lane = 0;
+    bool operator==(const Source&) const = default;
+  };
 
   void arm_tick();
   void tick();
@@ -85,13 +100,17 @@ class Replication {
   void arm_send();
   void send();
   void on_answer(const std::map<Key, Proposed>& asked, const Result<control::AlterPartitionReply>& reply);
-  std::shared_ptr<partition::ReplicaFetcher> fetcher_of(BrokerId leader);
+  Source next_source(BrokerId leader);
+  Lane& lane_of(const Source& source) { return leaders_.at(source.leader).lanes[source.lane]; }
+  std::shared_ptr<partition::ReplicaFetcher> fetcher_of(const Source& source);
   void leave_fetcher(const PartitionRef& partition);
 
   const Environment env_;
   BrokerEpoch broker_epoch_ = replica::kNoBrokerEpoch;
-  std::map<BrokerId, std::shared_ptr<partition::ReplicaFetcher>> fetchers_;
-  std::map<PartitionRef, BrokerId, ByName> followed_;
+  std::map<BrokerId, Leader> leaders_;
+  size_t next_loop_ = 0;
+  uint64_t last_ticket_ = 0;
+  std::map<PartitionRef, Source, ByName> followed_;
   std::set<PartitionRef, ByName> homeless_;  // partitions whose leader's address is not known yet
   std::set<PartitionRef, ByName> led_;
   std::map<Key, std::pair<PartitionRef, replica::IsrProposal>> proposals_;  // to be sent

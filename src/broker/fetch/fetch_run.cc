@@ -116,7 +116,7 @@ class FetchRun final : public partition::DataWaiter,
         e.watch = fetch_.replica >= 0 ? e.partition->as_leader().watch_as_replica(shared_from_this(), i)
                                       : e.partition->watch(shared_from_this(), i);
       }
-      if (fetch_.replica >= 0) fetch_.call.loop_state().parked_replicas[fetch_.replica] = weak_from_this();
+      if (fetch_.replica >= 0) fetch_.call.loop_state().parked_replicas[connection_id_] = weak_from_this();
       if (!fetch_.by_session) {
         look_at_all(fetch_);  // for what changed before the watch
         return advance();
@@ -254,6 +254,7 @@ class FetchRun final : public partition::DataWaiter,
 
   void forget() {
     answered_ = true;
+    if (watching_ && fetch_.replica >= 0) fetch_.call.loop_state().parked_replicas.erase(connection_id_);
     if (timer_ != 0) loop().cancel(timer_);
     for (FetchEntry& e : fetch_.entries) {
       if (e.watch != 0) e.partition->unwatch(e.watch);
@@ -266,6 +267,7 @@ class FetchRun final : public partition::DataWaiter,
   }
 
   FetchState fetch_;
+  const uint64_t connection_id_ = fetch_.call.connection().id;
   int64_t deadline_ms_;
   mutable std::optional<bool> followers_serve_;  // looked up when it is needed
   size_t cold_bytes_ = 0;

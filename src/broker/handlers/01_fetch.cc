@@ -6,7 +6,7 @@
 //   the same information.
 //
 // Replicas are served only on the internal listener, and read up to the log end. An empty request outside a session
-// completes the waiting fetch of the same replica at once: the replica has more to ask for.
+// completes the waiting fetch of the same connection at once: the replica has more to ask for.
 #include <algorithm>
 #include <string_view>
 #include <tuple>
@@ -71,7 +71,10 @@ void handle(Call call, wire::FetchRequest& request) {
   } else {
     if (replica >= 0) call.broker().lease().note_fetch(BrokerId(replica), call.now().mono_ms);
     if (replica >= 0 && request.topics.empty() && request.session_epoch < 0) {
-      if (const auto parked = call.loop_state().parked_replicas[replica].lock()) parked->answer_now();
+      const auto& waiting = call.loop_state().parked_replicas;
+      if (const auto own = waiting.find(call.connection().id); own != waiting.end()) {
+        if (const auto parked = own->second.lock()) parked->answer_now();
+      }
       call.reply(refusal);
       return;
     }

@@ -112,8 +112,8 @@ struct LoopState {
   security::AuditLog audit{trace};
   TraceLimits complaints{5, 10'000};
   FetchSessions fetch_sessions{};
-  /// Each follower's latest waiting fetch, by broker id.
-  std::map<int32_t, std::weak_ptr<ParkedFetch>> parked_replicas{};
+  /// The waiting fetches of followers, by the id of their connection.
+  std::map<uint64_t, std::weak_ptr<ParkedFetch>> parked_replicas{};
   ViewWaits view_waits{};
   /// By the name of the report; see broker/monitoring/reports.cc.
   std::map<std::string, std::vector<std::function<void(std::string_view)>>> report_waits{};

@@ -115,8 +115,10 @@ LeaderEpoch FollowerRole::epoch_of(Offset offset) const {
   return log_ ? log_->epochs().epoch_of(offset) : kNoLeaderEpoch;
 }
 
-void FollowerRole::set_fetcher(std::shared_ptr<DataWaiter> fetcher, uint64_t tag) {
+void FollowerRole::set_fetcher(std::shared_ptr<DataWaiter> fetcher, uint64_t tag, uint64_t ticket) {
   const std::lock_guard lock(local_.mutex());
+  if (ticket < fetcher_ticket_) return;
+  fetcher_ticket_ = ticket;
   local_.watches().set_fetcher(std::move(fetcher), tag);
   if (local_.follower()) local_.follower()->give_up_fetch();
 }

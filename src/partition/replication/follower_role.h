@@ -66,8 +66,9 @@ class FollowerRole {
 
   /// Sets the fetcher of this partition. The fetcher is notified on its loop when there is a new durable end
   /// (end of the synced records) to report to the leader. A fetch in flight, perhaps by an earlier fetcher or
-  /// to an earlier leader, is given up and sent again.
-  void set_fetcher(std::shared_ptr<DataWaiter> fetcher, uint64_t tag);
+  /// to an earlier leader, is given up and sent again. Fetchers run on different loops, so their calls can
+  /// overtake each other: one with a lower `ticket` than an earlier call has no effect.
+  void set_fetcher(std::shared_ptr<DataWaiter> fetcher, uint64_t tag, uint64_t ticket = 0);
   /// The position of the next fetch. Returns nullopt if a fetch is in flight, the back-off is not over, there
   /// is no leader, or `asker` is not the current fetcher. Checking `asker` stops the fetcher of an earlier
   /// leader from fetching this partition.
@@ -115,7 +116,8 @@ class FollowerRole {
   GroupCommit& commit_;
   AppendGate& gate_;
   std::unique_ptr<Cut> cut_;  // the work for cut_log()
-  // These three are guarded by the partition's lock.
+  // These four are guarded by the partition's lock.
+  uint64_t fetcher_ticket_ = 0;
   bool start_unrecorded_ = false;  // the log start offset has advanced only in memory
   bool asked_in_sync_ = false;     // at the last fetch; the leader may add this replica before it answers
   LeaderEpoch answered_in_ = kNoLeaderEpoch;  // the epoch of the last fetch that a leader has accepted

@@ -32,8 +32,9 @@ ReplicaFetcher::ReplicaFetcher(Environment environment, BrokerId leader, io::End
   });
 }
 
-void ReplicaFetcher::follow(std::shared_ptr<Partition> partition) {
-  env_.loop->post([self = shared_from_this(), p = std::move(partition)] { self->do_follow(p); });
+void ReplicaFetcher::follow(std::shared_ptr<Partition> partition, uint64_t ticket) {
+  env_.loop->post(
+      [self = shared_from_this(), p = std::move(partition), ticket] { self->do_follow(p, ticket); });
 }
 
 void ReplicaFetcher::forget(const std::shared_ptr<Partition>& partition) {
@@ -49,7 +50,7 @@ void ReplicaFetcher::close() {
     self->closed_ = true;
     if (self->timer_ != 0) self->env_.loop->cancel(self->timer_);
     self->timer_ = 0;
-    for (auto& [tag, e] : self->entries_) e.partition->as_follower().set_fetcher(nullptr, 0);
+    for (auto& [tag, e] : self->entries_) e.partition->as_follower().set_fetcher(nullptr, 0, e.ticket);
     self->entries_.clear();
     self->tags_.clear();
     self->idle_.clear();
@@ -58,7 +59,7 @@ void ReplicaFetcher::close() {
   });
 }
 
-void ReplicaFetcher::do_follow(const std::shared_ptr<Partition>& partition) {
+void ReplicaFetcher::do_follow(const std::shared_ptr<Partition>& partition, uint64_t ticket) {
   if (closed_) return;
   const Key key{partition->topic_id(), partition->name().partition.v};
   const auto [it, added] = tags_.emplace(key, last_tag_ + 1);
@@ -67,11 +68,12 @@ void ReplicaFetcher::do_follow(const std::shared_ptr<Partition>& partition) {
   Entry& e = entries_[tag];
   e.partition = partition;
   e.key = key;
+  e.ticket = ticket;
   e.out = false;  // an earlier fetch is given up
   e.owes = false;
   owing_.erase(tag);
   std::erase(forgotten_, key);
-  partition->as_follower().set_fetcher(shared_from_this(), tag);
+  partition->as_follower().set_fetcher(shared_from_this(), tag, ticket);
   partition->group_commit().sync_tail(*env_.loop);
   if (!e.cutting) idle_.insert(tag);
   kick();

@@ -1,4 +1,4 @@
-// Fetches from one leader all the partitions that it leads and this broker replicates. It uses one connection
+// Fetches from one leader some of the partitions that it leads and this broker replicates. It uses one connection
 // to the leader's internal listener and Fetch v17 in an incremental session (KIP-227), so that a request
 // lists only the partitions that changed. It runs on one loop; Partition processes the answers.
 //
@@ -60,8 +60,9 @@ class ReplicaFetcher final : public DataWaiter, public std::enable_shared_from_t
   const io::Endpoint& at() const { return at_; }
 
   // The next four functions may be called from any loop; they take effect on loop().
-  /// Starts to fetch the partition, or starts again because its leader epoch changed.
-  void follow(std::shared_ptr<Partition> partition);
+  /// Starts to fetch the partition, or starts again because its leader epoch changed. `ticket`: see
+  /// FollowerRole::set_fetcher().
+  void follow(std::shared_ptr<Partition> partition, uint64_t ticket = 0);
   void forget(const std::shared_ptr<Partition>& partition);
   /// The broker epoch of this broker's registration, sent with every fetch.
   void set_broker_epoch(BrokerEpoch epoch);
@@ -76,6 +77,7 @@ class ReplicaFetcher final : public DataWaiter, public std::enable_shared_from_t
   struct Entry {
     std::shared_ptr<Partition> partition;
     Key key;
+    uint64_t ticket = 0;
     bool out = false;  // a fetch of this partition is in flight
     bool in_session = false;
     bool owes = false;  // the next fetch has to report a durable end
@@ -84,7 +86,7 @@ class ReplicaFetcher final : public DataWaiter, public std::enable_shared_from_t
     replica::FetchPosition position;  // of the fetch in flight
   };
 
-  void do_follow(const std::shared_ptr<Partition>& partition);
+  void do_follow(const std::shared_ptr<Partition>& partition, uint64_t ticket);
   void do_forget(const std::shared_ptr<Partition>& partition);
   void pump();
   void connect();

@@ -180,6 +180,7 @@ Knobs draw_knobs(uint64_t full_seed) {
   Knobs k;
   k.nodes = one_of(dice, {1, 3, 3, 3, 3, 3, 3, 5});
   k.data_loops = 1 + dice.index(2);
+  if (Dice many(seed, "loops"); many.percent(40)) k.data_loops = 3 + many.index(6);
   k.directories = dice.percent(25) ? 2 : 1;
   k.recovery_threads = 1 + dice.index(2);
   k.topics = static_cast<int32_t>(dice.between(1, 3));

@@ -788,6 +788,18 @@ TEST_CASE("the fetcher of the leader before does not take the question away", "[
   CHECK(asked->leader_epoch == LeaderEpoch(2));
 }
 
+TEST_CASE("a fetcher whose loop was late does not displace its successor", "[replication]") {
+  Cluster c;
+  const auto late = std::make_shared<CountingWaiter>(c.two.loop);
+  REQUIRE(c.lead(1, 1, {1, 2}).ok());
+  c.follow(2, 1, 1);
+  FollowerRole& follower = c.two.partition->as_follower();
+  follower.set_fetcher(c.two.waiter, 1, 8);
+  follower.set_fetcher(late, 1, 7);
+  CHECK_FALSE(follower.next_fetch(c.two.clock.now(), late.get()).has_value());
+  CHECK(follower.next_fetch(c.two.clock.now(), c.two.waiter.get()).has_value());
+}
+
 TEST_CASE("a fetcher that starts over in the same epoch asks again, and a late answer does nothing",
           "[replication]") {
   Cluster c;
