@@ -4,8 +4,10 @@ It has three brokers with TLS on all listeners, and a topic with 100 partitions,
 with SCRAM and need ACLs. Twelve idempotent producers send lz4 batches, and a consumer group reads them and commits every second.
 """
 
+import contextlib
 import dataclasses
 import json
+import pathlib
 import statistics
 import subprocess
 import time
@@ -103,9 +105,23 @@ def load(bench, system, row):
         if not bench.o.rate:
             raise RuntimeError("without Kafka in the run, this row needs --rate")
         arguments += ["--rate", bench.o.rate]
-        if isinstance(system, systems.Kafka):
-            options = options | {"durable": False}
-    return workloads.load(bench, system, dataclasses.replace(row, arguments=arguments, options=options))
+    if options.get("defaults"):
+        options = options | {"durable": isinstance(system, systems.Millrace)}
+    before = thread_seconds(system)
+    sample = workloads.load(bench, system, dataclasses.replace(row, arguments=arguments, options=options))
+    if isinstance(system, systems.Millrace):
+        used = {thread: seconds - before.get(thread, 0) for thread, seconds in thread_seconds(system).items()}
+        sample["busiest_thread"] = max(used.values()) / statistics.mean(s for (_, name), s in used.items() if "loop" in name)
+    return sample
+
+
+def thread_seconds(system):
+    """CPU time by the id and the name of each thread."""
+    seconds = {}
+    for task in (task for pid in system.pids for task in pathlib.Path(f"/proc/{pid}/task").iterdir()):
+        with contextlib.suppress(OSError):  # it has just ended
+            seconds[task.name, (task / "comm").read_text()] = int((task / "schedstat").read_text().split()[0]) / 1e9
+    return seconds
 
 
 def measure(bench, wanted, kinds):
@@ -141,6 +157,7 @@ def rows():
     cpu = ("cpu_s_per_produced_gb", "broker s/GB produced", False)
     full = [workloads.MB, cpu]
     tail = [(f"e2e_{p.replace('.', '_')}_us", f"end to end {p} us", False) for p in ("p50", "p99", "p99.9")] + [cpu]
+    spread = ("busiest_thread", "busiest thread / mean of the loops", False)
     half = {"at_half": True, "seconds": 30}  # a shorter run could miss the kernel's periodic write-back
 
     def row(name, title, metrics, **options):
@@ -150,6 +167,7 @@ def rows():
     return [
         row("max", "three brokers, three replicas, TLS, SCRAM, ACLs, lz4, 100 partitions, at full speed", full),
         row("max/durable", "the same, and both sync every write", full, durable=True),
+        row("defaults", "the same; Millrace syncs every write, Kafka none", [*full, spread], defaults=True),
         row("half", "the same without syncs, at half of Kafka's best rate", tail, **half),
-        row("half/durable", "the same rate; Millrace syncs every write, Kafka none", tail, durable=True, **half),
+        row("half/durable", "the same rate; Millrace syncs every write, Kafka none", tail, defaults=True, **half),
     ]

@@ -1,0 +1,128 @@
+"""The rows "capped": one broker with default settings on a disk whose bytes and operations per second are limited, as in a cloud.
+
+qemu-storage-daemon throttles an image and exports it through FUSE, and a loop device makes a disk of that. Needs root.
+"""
+
+import concurrent.futures
+import contextlib
+import os
+import pathlib
+import signal
+import subprocess
+import time
+from collections.abc import Iterator
+from typing import Any
+
+from . import systems, workloads
+
+BYTES_PER_S, OPERATIONS_PER_S = 41_000_000, 1_000
+IMAGE_BYTES = 20 << 30
+BATCH_BYTES = 16_384  # the default of Kafka's Java producer
+STORED_BYTES = 800_000_000
+LAG_S, LATE_RUN_S = 60, 80
+SECTOR_BYTES = 512
+
+
+def output_of(*command: object) -> str:
+    return subprocess.run([str(word) for word in command], check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
+
+
+class Disk:
+    def __init__(self, device: str, path: pathlib.Path) -> None:
+        self.path = path
+        self.statistics = pathlib.Path("/sys/block") / pathlib.Path(device).name / "stat"
+
+    def bytes_read_and_written(self) -> tuple[int, int]:
+        fields = self.statistics.read_text().split()
+        return int(fields[2]) * SECTOR_BYTES, int(fields[6]) * SECTOR_BYTES
+
+    def sync(self) -> None:
+        output_of("sync", "--file-system", self.path)
+
+
+@contextlib.contextmanager
+def capped_disk(folder: pathlib.Path) -> Iterator[Disk]:
+    image, export, pid, mounted = (folder / name for name in ("image", "export", "pid", "mounted"))
+    mounted.mkdir(parents=True, exist_ok=True)
+    export.touch()
+    with contextlib.ExitStack() as undo:
+        undo.callback(image.unlink)
+        output_of("truncate", "--size", IMAGE_BYTES, image)
+        output_of("mkfs.ext4", "-qF", "-E", "lazy_itable_init=0,lazy_journal_init=0", image)
+        output_of(
+            "qemu-storage-daemon",
+            "--daemonize",
+            f"--pidfile={pid}",
+            f"--object=throttle-group,id=cap,x-bps-total={BYTES_PER_S},x-iops-total={OPERATIONS_PER_S}",
+            f"--blockdev=driver=file,node-name=image,filename={image},cache.direct=on,cache.no-flush=on",
+            "--blockdev=driver=throttle,node-name=capped,throttle-group=cap,file=image",
+            f"--export=type=fuse,id=export,node-name=capped,mountpoint={export},writable=on",
+        )
+        undo.callback(os.kill, int(pid.read_text()), signal.SIGTERM)
+        device = output_of("losetup", "--direct-io=on", "--find", "--show", export)
+        undo.callback(output_of, "losetup", "--detach", device)
+        output_of("mount", device, mounted)
+        undo.callback(output_of, "umount", mounted)
+        yield Disk(device, mounted)
+
+
+@contextlib.contextmanager
+def broker_on(disk: Disk, bench: Any, like: systems.System, row: workloads.Row) -> Iterator[systems.System]:
+    """Each partition has been written to, so its files exist."""
+    system = type(like)(disk.path / like.name, like.nodes[0].port)
+    system.prepare()
+    system.start()
+    try:
+        durability = system.durable_topic() if isinstance(system, systems.Millrace) else []
+        partitions = row.options["partitions"]
+        settings = [f"--topic-config={setting}" for setting in [*durability, "retention.ms=-1"]]
+        first = ["--create-partitions", partitions, "--partitions-per-request", min(partitions, 100), "--requests", 80]
+        workloads.perf(bench, system, "produce", *first, *settings)
+        disk.sync()
+        yield system
+    finally:
+        system.stop()
+
+
+def stored(bench: Any, like: systems.System, row: workloads.Row) -> dict[str, float]:
+    """The time ends when everything is on the disk, because Kafka acknowledges from memory."""
+    with capped_disk(bench.o.folder / "capped") as disk, broker_on(disk, bench, like, row) as system:
+        requests = STORED_BYTES // (20 if bench.quick else 1) // (BATCH_BYTES * row.options["batches"])
+        began, (_, before) = time.monotonic(), disk.bytes_read_and_written()
+        produced = workloads.perf(bench, system, *row.arguments, "--requests", requests)["produce"]["bytes"]
+        disk.sync()
+        rate, written = produced / (time.monotonic() - began), disk.bytes_read_and_written()[1] - before
+    return {"mb_per_s": rate / 1e6, "share_of_cap": rate / BYTES_PER_S, "times_written": written / produced}
+
+
+def beside_late_consumer(bench: Any, like: systems.System, row: workloads.Row) -> dict[str, float]:
+    """The producers offer as much as the disk can take."""
+    lag_s, run_s = (1, 3) if bench.quick else (LAG_S, LATE_RUN_S)
+    load = [*row.arguments, "--rate", BYTES_PER_S / (BATCH_BYTES * row.options["batches"]), "--warmup", 0, "--seconds", run_s]
+    with (
+        capped_disk(bench.o.folder / "capped") as disk,
+        broker_on(disk, bench, like, row) as system,
+        concurrent.futures.ThreadPoolExecutor(1) as pool,
+    ):
+        producing = pool.submit(workloads.perf, bench, system, *load)
+        time.sleep(lag_s)
+        before, _ = disk.bytes_read_and_written()
+        consumed = workloads.perf(bench, system, "consume", "--from-beginning", "--until-end")["fetch"]["bytes"]
+        read = disk.bytes_read_and_written()[0] - before
+        return {"mb_per_s": producing.result()["produce"]["mb_per_s"], "percent_from_disk": 100 * read / consumed}
+
+
+def rows() -> list[workloads.Row]:
+    def row(name: str, partitions: int, producers: int, batches: int, late: bool = False) -> workloads.Row:
+        load = f"produce --batch-bytes {BATCH_BYTES} -k {producers} -d 5 --partitions-per-request {batches}"
+        title = f"a capped disk, {partitions} partitions, {producers}x5 requests of {batches} batches of 16 KiB"
+        options = {"partitions": partitions, "batches": batches}
+        if late:
+            metrics = [workloads.MB, ("percent_from_disk", "% read from the disk", False)]
+            title += f", a consumer that starts {LAG_S} s late"
+        else:
+            metrics = [workloads.MB, ("share_of_cap", "share of the cap", True), ("times_written", "times written", False)]
+        run = beside_late_consumer if late else stored
+        return workloads.Row(f"capped/{name}", title, metrics, run, load.split(), group="own", options=options)
+
+    return [row("24", 24, 4, 24), row("1000", 1000, 12, 60), row("few", 24, 4, 1), row("late", 24, 4, 24, late=True)]
