@@ -44,17 +44,13 @@ class Mapping {
   virtual Status check_write_back() const = 0;
 };
 
-/// A second handle of a file, whose writes bypass the page cache (O_DIRECT). Positions, lengths and memory
-/// addresses of its writes must be multiples of `block_bytes`. No other write to the file may run meanwhile.
+/// A second handle of a file, whose writes bypass the page cache and are durable when they return (O_DIRECT and
+/// O_DSYNC). Positions, lengths and memory addresses of its writes must be multiples of `block_bytes`. No other
+/// write to the file may run meanwhile.
 struct DirectFile {
   static constexpr size_t kBlockBytesMax = 4096;
   std::shared_ptr<File> file;
   size_t block_bytes = kBlockBytesMax;
-};
-
-enum class DirectWrites : uint8_t {
-  unsynced,  // durable after File::sync of either handle
-  durable,   // durable when the write returns (O_DSYNC)
 };
 
 /// Where the first `length` bytes of a range are at this moment: in `file`, at the same position, or, if that
@@ -83,6 +79,9 @@ class File {
   virtual Status truncate(uint64_t size) = 0;
   /// fdatasync. After a failure, everything written since the last successful sync may be lost for good.
   virtual Status sync() = 0;
+  /// Waits until the disk has taken the changes in this range, so that no sync has to wait behind them. They stay
+  /// in the page cache, and are not durable yet. A failure counts as one of sync().
+  virtual Status write_out(uint64_t /*position*/, size_t /*length*/) { return {}; }
   /// Hint that the page cache need not keep this range, as it was read only once. Unsynced writes are kept.
   virtual void forget_cached(uint64_t position, size_t length) const {
     (void)position;
@@ -100,10 +99,7 @@ class File {
     return {this, length};
   }
   /// Errors: invalid_argument (the file system has no direct writes), those of Disk::open.
-  virtual Result<DirectFile> open_direct(DirectWrites writes) {
-    (void)writes;
-    return ErrorCode::invalid_argument;
-  }
+  virtual Result<DirectFile> open_direct() { return ErrorCode::invalid_argument; }
   /// Maps the whole file, whose size must not change afterwards. Errors: invalid_argument (on this file system a
   /// store could fail although its blocks are reserved), io_error.
   virtual Result<std::unique_ptr<Mapping>> map() { return ErrorCode::invalid_argument; }
@@ -137,8 +133,9 @@ struct DirectoryEntry {
 enum class Lane : uint8_t {
   background,  // recovery, retention, compaction, checkpoints: may take long
   sync,        // fdatasync that a reply waits for, and recording how far logs are synced
+  segments,    // fdatasync of the new records in a segment: there may be a thousand at once
   read,        // reads that a client waits for
-  write,       // direct writes of buffered records
+  write,       // writes of buffered records
 };
 
 class DirectoryLock {

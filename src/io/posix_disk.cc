@@ -71,6 +71,7 @@ PosixDisk::PosixDisk(PosixDiskOptions options)
     : descriptors_(std::make_shared<DescriptorCache>(options.descriptors_max)),
       workers_(options.threads, "disk"),
       syncers_(options.sync_threads, "sync"),
+      segment_syncers_(options.segment_threads, "segment"),
       readers_(options.read_threads, "read"),
       writers_(options.write_threads, "write") {}
 
@@ -88,6 +89,7 @@ void PosixDisk::stop() {
   workers_.stop();
   readers_.stop();
   syncers_.stop();
+  segment_syncers_.stop();
   writers_.stop();
   descriptors_->stop_closing();
 }
@@ -282,6 +284,8 @@ WorkerPool& PosixDisk::pool_of(Lane lane) {
       return workers_;
     case Lane::sync:
       return syncers_;
+    case Lane::segments:
+      return segment_syncers_;
     case Lane::read:
       return readers_;
     case Lane::write:

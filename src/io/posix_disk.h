@@ -21,7 +21,8 @@ struct PosixDiskOptions {
   // Time for fdatasync of 100 dirty files of 4 KiB each, ext4 on virtio: 1 thread 1571 ms, 4: 260, 8: 157,
   // 16: 81, 32: 95 (on a loaded machine; the file system's journal commits them together).
   size_t sync_threads = 16;
-  size_t read_threads = 4;
+  size_t segment_threads = 64;  // threads start only when all others are busy
+  size_t read_threads = 16;
   size_t write_threads = 16;
 };
 
@@ -78,6 +79,7 @@ class PosixDisk final : public Disk {
   std::map<std::string, std::weak_ptr<const Descriptor>> locks_;  // by normalised directory, for write_back()
   WorkerPool workers_;
   WorkerPool syncers_;
+  WorkerPool segment_syncers_;
   WorkerPool readers_;
   WorkerPool writers_;
 };

@@ -310,16 +310,27 @@ Status PosixFile::sync() {
   TRY_ASSIGN(const PinnedDescriptor descriptor, pin());
   // Cleared before the sync, so that a write during the sync sets it again.
   unsynced_.store(false, std::memory_order_relaxed);
-  if (::fdatasync(descriptor.get()) != 0) {
-    const int number = errno;
-    sync_failed_.store(true, std::memory_order_relaxed);
-    // Lack of space (with delayed allocation) is a permanent failure here, too: the written data may be lost,
-    // and space that is freed later does not restore them.
-    Error error(ErrorCode::io_error, "sync " + path_ + ": " + posix_message(number));
-    cache_->report(path_, error);
-    return error;
-  }
+  if (::fdatasync(descriptor.get()) != 0) return sync_error(errno);
   return {};
+}
+
+// The kernel reports a failed write only once, here or in fdatasync.
+Status PosixFile::write_out(uint64_t position, size_t length) {
+  TRY_ASSIGN(const PinnedDescriptor descriptor, pin());
+  if (::sync_file_range(descriptor.get(), static_cast<off_t>(position), static_cast<off_t>(length),
+                        SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER) != 0 &&
+      errno != ENOSYS)
+    return sync_error(errno);
+  return {};
+}
+
+// Lack of space (with delayed allocation) is a permanent failure here, too: the written data may be lost,
+// and space that is freed later does not restore them.
+Error PosixFile::sync_error(int number) {
+  sync_failed_.store(true, std::memory_order_relaxed);
+  Error error(ErrorCode::io_error, "sync " + path_ + ": " + posix_message(number));
+  cache_->report(path_, error);
+  return error;
 }
 
 bool PosixFile::reserve(uint64_t size) {
@@ -329,8 +340,8 @@ bool PosixFile::reserve(uint64_t size) {
          ::fallocate(descriptor.value().get(), FALLOC_FL_KEEP_SIZE, 0, static_cast<off_t>(size)) == 0;
 }
 
-Result<DirectFile> PosixFile::open_direct(DirectWrites writes) {
-  const int flags = O_WRONLY | O_DIRECT | (writes == DirectWrites::durable ? O_DSYNC : 0);
+Result<DirectFile> PosixFile::open_direct() {
+  const int flags = O_WRONLY | O_DIRECT | O_DSYNC;
   write_back_ = WriteBack::never;
   std::shared_ptr<PosixFile> direct;
   {

@@ -62,10 +62,11 @@ class PosixFile final : public File {
   Status truncate(uint64_t size) override;
   /// After one failure every later call fails too: the kernel discards what it could not write.
   Status sync() override;
+  Status write_out(uint64_t position, size_t length) override;
   void forget_cached(uint64_t position, size_t length) const override;
   bool reserve(uint64_t size) override;
   Result<uint64_t> size() const override;
-  Result<DirectFile> open_direct(DirectWrites writes) override;
+  Result<DirectFile> open_direct() override;
   Result<std::unique_ptr<Mapping>> map() override;
   /// The path given to open(), also after a rename.
   const std::string& path() const override { return path_; }
@@ -102,6 +103,7 @@ class PosixFile final : public File {
   void change_write_back(WriteBack from, WriteBack to) { write_back_.compare_exchange_strong(from, to); }
   /// Call it after a change, even a failed one: a syncfs() that began earlier may have missed it.
   void note_changed();
+  Error sync_error(int number);
   Status write_pieces(int descriptor, uint64_t position, std::span<const ByteView> pieces);
   Error error_of(int number, const char* what) const;
   /// Called when the file's name is removed or replaced: forgets the name and keeps the descriptor open if

@@ -38,8 +38,7 @@ std::vector<SegmentInfo> Log::segments() const {
   std::vector<SegmentInfo> out;
   out.reserve(segments_.size());
   for (const auto& s : segments_) {
-    out.push_back({s->base_offset(), s->next_offset(), s->size_bytes(), s.get() == &segments_.active(),
-                   s->tail() != nullptr});
+    out.push_back({s->base_offset(), s->next_offset(), s->size_bytes(), s.get() == &segments_.active()});
   }
   return out;
 }

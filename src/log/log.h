@@ -45,7 +45,6 @@ struct SegmentInfo {
   Offset next_offset;
   uint64_t bytes = 0;
   bool active = false;
-  bool buffered = false;  // has used the tail buffer, so written bytes may never have been in the page cache
 };
 
 class Log {
@@ -123,7 +122,7 @@ class Log {
   std::vector<SegmentInfo> segments() const;
   SegmentInfo active_segment() const {
     const Segment& s = segments_.active();
-    return {s.base_offset(), s.next_offset(), s.size_bytes(), true, s.tail() != nullptr};
+    return {s.base_offset(), s.next_offset(), s.size_bytes(), true};
   }
   size_t segment_count() const { return segments_.size(); }
 

@@ -70,12 +70,8 @@ Result<SyncPlan> LogSync::plan_sync(SyncScope scope) {
     if (segment->dirty) plan.files.push_back(segment->file());
   }
   plan.cuts = cuts_;
-  plan.records = {nullptr,
-                  segments_.active().base_offset(),
-                  durable_bytes_,
-                  segments_.active().size_bytes(),
-                  are_intact_batches,
-                  segments_.active().tail() != nullptr};
+  plan.records = {nullptr, segments_.active().base_offset(), durable_bytes_, segments_.active().size_bytes(),
+                  are_intact_batches};
   if (plan.directories.empty() && plan.replacements.empty() && plan.files.size() == 1 &&
       plan.files.front() == segments_.active().file() && cuts_ == cuts_synced_ &&
       plan.records.from < plan.records.to)

@@ -710,7 +710,7 @@ constexpr OptionDef kListedOptions[] = {
      .type = ConfigType::int64,
      .default_value = "134217728",
      .doc = "Size of the tail buffer of a data directory; 0 for none. It holds the newest records of busy "
-            "partitions, which are then written to their segments without the page cache. It exists, as a "
+            "partitions, which are then written to their segments in large pieces. It exists, as a "
             "file and in memory, only while partitions are busy.",
      .min = 0,
      .max = 2147483648},

@@ -6,7 +6,7 @@ namespace millrace::partition {
 namespace {
 
 // To check whether a range is in the page cache, one byte is read in each stride of this size. The last
-// kSurelyCachedBytes that this process wrote through the page cache are assumed to be there.
+// kSurelyCachedBytes that this process wrote are assumed to be in memory.
 constexpr size_t kProbeStride = 64 * 1024;
 constexpr uint64_t kSurelyCachedBytes = 1u << 20;
 
@@ -23,8 +23,9 @@ bool VerifiedRanges::cached(const log::Log& log, const log::ReadResult& read) co
   if (read.base_offset >= own_from_ && read.regions.size() == 1) {
     const log::SegmentInfo active = log.active_segment();
     const io::FileRegion& r = read.regions.front();
-    if (!active.buffered && read.base_offset >= active.base_offset &&
-        r.position + kSurelyCachedBytes >= active.bytes)
+    // A read that the tail buffer serves can still bring the segment's pages from the disk.
+    if (dynamic_cast<const log::TailFile*>(r.file.get()) == nullptr &&
+        read.base_offset >= active.base_offset && r.position + kSurelyCachedBytes >= active.bytes)
       return true;
   }
   uint8_t byte = 0;

@@ -21,15 +21,6 @@ Offset visible_end(Isolation isolation, const Offsets& offsets) {
   return offsets.last_stable;
 }
 
-// Whether the records of `read` end more than a typical fetch before the end of the log.
-bool is_late(const log::Log& log, const log::ReadResult& read) {
-  constexpr uint64_t kLateBytes = 1u << 20;
-  const log::SegmentInfo active = log.active_segment();
-  const io::FileRegion& last = read.regions.back();
-  return active.bytes >
-         kLateBytes + (read.base_offset < active.base_offset ? 0 : last.position + last.length);
-}
-
 // A reader of records that had left the page cache would push newer ones out of it. So each chunk that it finishes is dropped
 // again. The system has read ahead of the reader, and only a byte far beyond shows whether the records came from the disk.
 constexpr uint64_t kDroppedChunkBytes = 4u << 20;  // a multiple of the largest pages
@@ -195,9 +186,7 @@ Result<Fetched> VerifiedReads::fetch(Offset from, size_t bytes_max, bool at_leas
   const bool lacks_aborted =
       isolation == Isolation::read_committed && !read.empty() && !knows_aborted_locked(read);
   out.cold = read.would_block || lacks_aborted || (!read.empty() && !may_send_locked(read));
-  if (out.cold && log_ && !lacks_aborted) log_->writer().note_cold_read();
   if (out.cold) return out;
-  if (!read.empty() && is_late(*log_, read)) log_->writer().note_late_read();
   out.bytes = read.bytes;
   const Offset visible = visible_end(isolation, offsets);
   // An empty result means that the next batch is larger than `bytes_max`, or, with `at_least_one`, that there

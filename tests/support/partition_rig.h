@@ -87,6 +87,7 @@ struct Rig {
   void share_syncs() {
     SharedSync::Environment environment;
     environment.disk = &disk;
+    environment.clock = &clock;
     environment.on_storage_failure = [this](const std::string& directory, const Error& error) {
       failures.emplace_back(directory, error.code);
     };

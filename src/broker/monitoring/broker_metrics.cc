@@ -75,9 +75,10 @@ void register_storage_metrics(MetricsRegistry& m, const BrokerConfig& config, Pa
         &m.counter("millrace_synced_batches_total", "Batches made durable by group commit.", labels);
     sync.damages = &m.counter("millrace_damaged_batches_total",
                               "Damaged batches found by reads; the broker's log has the details.", labels);
-    Counter& direct_bytes =
-        m.counter("millrace_direct_written_bytes_total",
-                  "Bytes that went from the tail buffer to their segments without the page cache.", labels);
+    Counter& paced_bytes = m.counter(
+        "millrace_direct_written_bytes_total",
+        "Bytes that went from the tail buffer straight to the disk, without a backlog in the page cache.",
+        labels);
     Counter& buffer_waits = m.counter(
         "millrace_tail_buffer_waits_total",
         "Appends that had to wait for a write from the tail buffer, because the disk was too slow.", labels);
@@ -85,7 +86,7 @@ void register_storage_metrics(MetricsRegistry& m, const BrokerConfig& config, Pa
         "millrace_disk_throttled_appends_total",
         "Appends without a sync whose producer was throttled, so that syncs of other topics stay fast.",
         labels);
-    host.data_directories().set_metrics(directory, {sync, &direct_bytes, &buffer_waits, &throttles});
+    host.data_directories().set_metrics(directory, {sync, &paced_bytes, &buffer_waits, &throttles});
   }
 }
 

@@ -140,12 +140,13 @@ Status DataDirectories::complete_segments(const std::string& path) {
 void DataDirectories::set_up_writes(const WritePathOptions& options, const std::string& path, size_t index) {
   if (options.journal.file_bytes > 0) {
     shared_syncs_[index] = std::make_shared<partition::SharedSync>(
-        partition::SharedSync::Environment{&disk_, trace_, on_storage_failure_}, options.journal, path);
+        partition::SharedSync::Environment{&disk_, trace_, on_storage_failure_, &clock_}, options.journal,
+        path);
   }
   if (options.tail_buffer.bytes > 0 && loop_ != nullptr) {
     const Metrics metrics = metrics_of(path);
     tail_buffers_[index] = std::make_shared<partition::TailBuffer>(
-        partition::TailBuffer::Environment{&disk_, loop_, trace_, on_storage_failure_, metrics.direct_bytes,
+        partition::TailBuffer::Environment{&disk_, loop_, trace_, on_storage_failure_, metrics.paced_bytes,
                                            metrics.buffer_waits, metrics.throttles},
         options.tail_buffer, path);
   }

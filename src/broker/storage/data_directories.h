@@ -48,7 +48,7 @@ class DataDirectories {
   /// The metrics of one data directory; null pointers: nothing is counted.
   struct Metrics {
     partition::SyncMetrics sync;
-    Counter* direct_bytes = nullptr;
+    Counter* paced_bytes = nullptr;
     Counter* buffer_waits = nullptr;
     Counter* throttles = nullptr;
   };

@@ -67,14 +67,6 @@ std::optional<std::pair<Frame, size_t>> parse_frame(ByteView bytes, uint32_t& cr
   return std::pair(f, kHead + length);
 }
 
-// A read from the disk would bring pages into the cache that nobody verifies, and from which fetches are then served.
-Result<size_t> read_records(const Stretch& records, MutableByteView out) {
-  if (!records.may_bypass_cache) return records.file->read_at(records.from, out);
-  TRY_ASSIGN(const std::optional<size_t> got, records.file->read_at_cached(records.from, out));
-  if (!got) return ErrorCode::operation_not_attempted;
-  return *got;
-}
-
 bool is_sound(const Frame& f) {
   return parse_partition_directory(f.partition) && f.segment.v >= 0 && f.position <= INT32_MAX &&
          f.records.size() <= INT32_MAX - f.position;
@@ -183,7 +175,7 @@ Result<std::unique_ptr<JournalFile>> JournalFile::create(io::Disk& disk, const s
   TRY_ASSIGN(std::shared_ptr<io::File> file,
              disk.open(io::join_path(data_directory, journal_file_name(number)), io::OpenMode::create));
   TRY(file->truncate(0));
-  Result<io::DirectFile> direct = file->open_direct(io::DirectWrites::durable);
+  Result<io::DirectFile> direct = file->open_direct();
   if (!direct.ok() && direct.code() != ErrorCode::invalid_argument) return std::move(direct).error();
   std::unique_ptr<JournalFile> journal(
       new JournalFile(std::move(file), direct.ok() ? std::move(*direct) : io::DirectFile()));
@@ -219,7 +211,7 @@ Status JournalFile::add(std::string_view partition, const Uuid& topic_id, const 
   std::ranges::copy(topic_id.bytes, next_.data() + place);
   store_be(next_.data() + place + 16, static_cast<uint64_t>(records.segment.v));
   store_be(next_.data() + place + 24, records.from);
-  const Result<size_t> got = read_records(records, next_.view().subspan(place + kPlace));
+  const Result<size_t> got = records.file->read_at(records.from, next_.view().subspan(place + kPlace));
   if (!got.ok() || *got != length) {
     next_.resize(at);
     // The journal is intact. If the whole device has failed, the disk has reported that.

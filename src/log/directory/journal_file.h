@@ -53,7 +53,6 @@ struct Stretch {
   uint64_t from = 0;           // positions in the file
   uint64_t to = 0;
   bool (*is_intact)(ByteView) = nullptr;  // checks a copy of the records
-  bool may_bypass_cache = false;          // the segment has used the tail buffer
 };
 
 class JournalFile {
@@ -64,7 +63,7 @@ class JournalFile {
 
   /// Copies records from their segment (for a busy log, from the tail buffer) and adds them as a frame for the
   /// next commit(). Errors: those of reading; corrupt, if the segment ends before the records do;
-  /// corrupt_message, if the copy is not intact; operation_not_attempted, if a direct write has taken the records out of memory.
+  /// corrupt_message, if the copy is not intact.
   Status add(std::string_view partition, const Uuid& topic_id, const Stretch& records);
   void add_left(std::string_view partition);
   /// Writes and syncs the added frames. After no_space these frames are discarded, and new ones may be added.

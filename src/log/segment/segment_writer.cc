@@ -17,9 +17,10 @@ constexpr uint64_t kReserveStepMin = 64 * 1024;
 constexpr uint64_t kReserveStepMax = 16u << 20;
 constexpr uint64_t kReserveFrom = 1u << 20;
 constexpr uint64_t kReserveShare = 8;
+// A sync of the segment takes two operations if its new blocks do not follow the old ones.
+constexpr uint64_t kSyncedReserveStepMin = 1u << 20;
 
 constexpr int64_t kSecondMs = 1'000;
-constexpr int64_t kPageCacheForReadersMs = 60'000;
 
 constexpr std::string_view kPageTrialName = "page-trial.tmp";
 constexpr std::array<uint8_t, 4096> kZeroPage{};
@@ -53,12 +54,10 @@ bool has_large_pages(io::Disk& disk, const std::string& directory) {
 
 Status SegmentWriter::write(Segment& segment, std::span<const ByteView> pieces, size_t bytes, Now now) {
   const bool busy = is_busy(bytes, now);
-  const bool has_late_readers = readers_need_page_cache(now);
   if (busy && tail_files_ && segment.tail() == nullptr)
     segment.set_tail(tail_files_(segment.file(), segment.base_offset()));
   if (TailFile* const tail = segment.tail()) {
-    const bool buffered = busy && (!has_late_readers || tail->avoids_page_cache());
-    TRY_ASSIGN(const bool taken, tail->append(segment.size_bytes(), pieces, bytes, buffered));
+    TRY_ASSIGN(const bool taken, tail->append(segment.size_bytes(), pieces, bytes, busy));
     if (taken) return {};
   }
   reserve_ahead(segment, bytes);
@@ -76,23 +75,16 @@ bool SegmentWriter::is_busy(size_t bytes, Now now) {
   return std::exchange(bytes_in_second_, bytes_in_second_ + bytes) >= options_.busy_bytes || busy_before_;
 }
 
-bool SegmentWriter::readers_need_page_cache(Now now) {
-  if (cold_read_ || (late_read_ && now.mono_ms < page_cache_until_ms_))
-    page_cache_until_ms_ = now.mono_ms + kPageCacheForReadersMs;
-  cold_read_ = late_read_ = false;
-  return now.mono_ms < page_cache_until_ms_;
-}
-
 void SegmentWriter::reserve_ahead(Segment& segment, size_t bytes) {
   const uint64_t size = segment.size_bytes();
-  if (!config_.preallocate && size < kReserveFrom) return;
+  if (!config_.preallocate && !synced_ && size < kReserveFrom) return;
   const uint64_t end = size + bytes;
   const auto segment_bytes = static_cast<uint64_t>(config_.segment_bytes);
   // Reserve before the last reserved block is used: on a full disk there are always some left. The step grows
   // with the segment, so that a thousand small partitions do not have a thousand large gaps.
   if (end + kReserveStepMin / 2 <= reserved_until_ || reserved_until_ >= segment_bytes) return;
-  const uint64_t step =
-      std::clamp(config_.preallocate ? size : size / kReserveShare, kReserveStepMin, kReserveStepMax);
+  const uint64_t step = std::clamp(config_.preallocate ? size : size / kReserveShare,
+                                   synced_ ? kSyncedReserveStepMin : kReserveStepMin, kReserveStepMax);
   reserved_until_ = std::max(end, std::min(end + step, segment_bytes));
   (void)segment.file()->reserve(reserved_until_);  // without space, the write fails instead
 }
@@ -106,6 +98,7 @@ void SegmentWriter::write_zeros_ahead(Segment& segment, size_t bytes) {
   if (until > static_cast<uint64_t>(config_.segment_bytes)) return;
   const uint64_t from = std::max({zeros_until_, segment.size_bytes(), until - piece});
   zeros_until_ = until;
+  if (std::exchange(synced_, false)) return;
   (void)write_zeros(*segment.file(), from, static_cast<size_t>(until - from));  // the append may still fit
 }
 

@@ -1,8 +1,8 @@
 // Writes appended bytes to the active segment of one log, in the cheapest way that its traffic allows:
 //
 //   a quiet log   through the page cache, into blocks that are reserved ahead
-//   a busy log    into the tail buffer (tail_file.h), from which large direct writes take them to the disk
-//   a busy log that gets no room in the buffer, or has readers that the buffer cannot serve
+//   a busy log    into the tail buffer (tail_file.h), from which large writes take them to the file
+//   a busy log that gets no room in the buffer
 //                 through the page cache, over zeros that are written ahead in large pieces. Appends alone make
 //                 pages of 4 KiB, whose bookkeeping costs more than the copy. The zeros make large pages.
 //
@@ -56,15 +56,11 @@ class SegmentWriter {
   /// Call it after a truncation, which removes the zeros and reserved blocks, or with a new active segment.
   void reset() { reserved_until_ = zeros_until_ = 0; }
 
-  /// Reports a read that had to go to the disk. For the next minute appends go through the page cache, which
-  /// holds more than the tail buffer.
-  void note_cold_read() { cold_read_ = true; }
-  /// Reports a read far behind the end. It extends the minute of note_cold_read().
-  void note_late_read() { late_read_ = true; }
+  /// Reports a large sync of the segment itself. Such syncs would also write the zeros, and need more reserved blocks.
+  void note_sync() { synced_ = true; }
 
  private:
   bool is_busy(size_t bytes, Now now);
-  bool readers_need_page_cache(Now now);
   void reserve_ahead(Segment& segment, size_t bytes);
   void write_zeros_ahead(Segment& segment, size_t bytes);
 
@@ -75,10 +71,8 @@ class SegmentWriter {
   uint64_t zeros_until_ = 0;
   int64_t second_began_ms_ = 0;
   uint64_t bytes_in_second_ = 0;
-  int64_t page_cache_until_ms_ = INT64_MIN;
   bool busy_before_ = false;  // in the second before this one
-  bool cold_read_ = false;
-  bool late_read_ = false;
+  bool synced_ = false;       // since zeros were last due
 };
 
 }  // namespace millrace::log

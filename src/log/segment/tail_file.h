@@ -23,8 +23,6 @@ class TailFile : public io::File {
   /// As truncate() at the end of the records, but does not wait for writes that are running: the file is
   /// truncated after them, at the latest by the next sync().
   virtual Status seal(uint64_t size) = 0;
-  /// Whether syncs of other logs would wait behind what this log leaves in the page cache.
-  virtual bool avoids_page_cache() const = 0;
 };
 
 /// Whether a read of this range would get some of its bytes from the tail buffer. Such a read says nothing

@@ -13,7 +13,7 @@ constexpr uint64_t kWritesPerTurn = 4;
 // A file collects only so much that it is written this often between two checks. Producers fill their
 // partitions evenly, so all files come due together, and a journal write would wait behind a large burst.
 constexpr uint64_t kWritesPerCheck = 16;
-// The size of a direct write while the buffer yields to syncs, each step of which waits for one such write.
+// The size of a write while the buffer yields to syncs, each step of which waits for one such write.
 constexpr uint64_t kYieldingWritePieces = 4;
 // With this many writes waiting in one file, one more writer is started.
 constexpr uint64_t kOverdueWrites = 2;
@@ -141,11 +141,6 @@ Status BufferedFile::seal(uint64_t size) {
   return {};
 }
 
-bool BufferedFile::avoids_page_cache() const {
-  const std::shared_ptr<TailBuffer> buffer = buffer_.lock();
-  return buffer && buffer->yields();
-}
-
 // --- the disk's threads ---
 
 bool BufferedFile::has_work_locked() const {
@@ -193,7 +188,7 @@ bool BufferedFile::work(TailBuffer& buffer) {
     const uint64_t end =
         waiting_writes_locked() > 0 ? std::min(end_, written_ + kWritesPerTurn * write_bytes_) : 0;
     lock.unlock();
-    (void)write_up_to(end - end % direct_.block_bytes, true);
+    (void)write_up_to(end - end % options_.piece_bytes, true);
   }
   lock.lock();
   overdue_ = false;
@@ -218,11 +213,7 @@ void BufferedFile::prepare(TailBuffer& buffer) {
   if (must_prepare && store == nullptr) store = buffer.open_store();
   if (store != nullptr) store->touch_ahead();
   if (!must_prepare) return;
-  if (store != nullptr && direct_.file == nullptr) {
-    if (Result<io::DirectFile> direct = plain_->open_direct(io::DirectWrites::unsynced); direct.ok())
-      direct_ = std::move(*direct);
-  }
-  const bool ready = store != nullptr && direct_.file != nullptr && plain_->reserve(wanted);
+  const bool ready = store != nullptr && plain_->reserve(wanted);
   lock.lock();
   stalled_ = !ready;
   if (!ready) return;
@@ -230,29 +221,27 @@ void BufferedFile::prepare(TailBuffer& buffer) {
   reserved_ = std::max(reserved_, wanted);
 }
 
-Status BufferedFile::write_up_to(uint64_t end, bool may_be_direct) {
+Status BufferedFile::write_up_to(uint64_t end, bool may_pace) {
   const std::shared_ptr<TailBuffer> buffer = buffer_.lock();
   const bool yields = buffer && buffer->yields();
   Lock lock(mutex_);
   TRY(failure_);
   const uint64_t from = written_;
   if (end <= from) return {};
-  const uint64_t block = direct_.block_bytes;
-  uint64_t direct_from = (from + block - 1) / block * block;
-  uint64_t direct_to = end - end % block;
-  if (!may_be_direct || (!yields && store_->held_bytes() > options_.bytes / 2) ||
-      direct_to < direct_from + options_.piece_bytes)
-    direct_from = direct_to = end;
+  // A paced write could take the error that a running sync has to report.
+  const bool paced = may_pace && syncs_ == 0 && (yields || store_->held_bytes() <= options_.bytes / 2);
   const std::shared_ptr<const TailStore> store = store_;
   lock.unlock();
-  Status written = write_range(*plain_, from, direct_from);
-  const uint64_t step = yields ? kYieldingWritePieces * options_.piece_bytes : direct_to - direct_from;
-  for (uint64_t at = direct_from; at < direct_to && written.ok(); at += step)
-    written = write_range(*direct_.file, at, std::min(at + step, direct_to));
-  if (written.ok()) written = write_range(*plain_, direct_to, end);
+  const uint64_t step = paced && yields ? kYieldingWritePieces * options_.piece_bytes : end - from;
+  Status written;
+  for (uint64_t at = from; at < end && written.ok(); at += step) {
+    const uint64_t to = std::min(at + step, end);
+    written = write_range(at, to);
+    if (written.ok() && paced) written = plain_->write_out(at, to - at);
+  }
   if (written.ok()) written = store->check_intact();
-  if (written.ok() && buffer && buffer->env_.direct_bytes != nullptr)
-    buffer->env_.direct_bytes->add(direct_to - direct_from);
+  if (written.ok() && paced && buffer && buffer->env_.paced_bytes != nullptr)
+    buffer->env_.paced_bytes->add(end - from);
   lock.lock();
   // not_found: retention has removed the segment.
   if (!written.ok() && written.code() != ErrorCode::not_found) return fail_locked(written.error());
@@ -261,26 +250,25 @@ Status BufferedFile::write_up_to(uint64_t end, bool may_be_direct) {
 }
 
 // The pieces stay held meanwhile, because written_ is below them.
-Status BufferedFile::write_range(io::File& file, uint64_t from, uint64_t to) const {
-  if (from == to) return {};
+Status BufferedFile::write_range(uint64_t from, uint64_t to) const {
   std::vector<ByteView> pieces;
   for (uint64_t at = from; at < to; at += pieces.back().size()) {
     const Run run = run_at(at, static_cast<size_t>(to - at));
     pieces.push_back(run.piece->view(at, run.length));
   }
-  return file.write_at(from, pieces);
+  return plain_->write_at(from, pieces);
 }
 
-Status BufferedFile::write_all(bool may_be_direct) {
+Status BufferedFile::write_all(bool may_pace) {
   Lock lock(mutex_);
   const uint64_t end = end_;
   lock.unlock();
-  return write_up_to(end, may_be_direct);
+  return write_up_to(end, may_pace);
 }
 
 // If more is appended meanwhile, the last piece stays held.
-Status BufferedFile::write_and_retire_all(bool may_be_direct) {
-  TRY(write_all(may_be_direct));
+Status BufferedFile::write_and_retire_all(bool may_pace) {
+  TRY(write_all(may_pace));
   const std::lock_guard lock(mutex_);
   return retire_locked(written_ == end_);
 }
@@ -319,7 +307,7 @@ Status BufferedFile::finish_seal() {
 
 Status BufferedFile::drain() {
   const std::lock_guard writing(write_mutex_);
-  TRY(write_and_retire_all(true));
+  TRY(write_and_retire_all(false));
   return finish_seal();
 }
 
@@ -335,7 +323,6 @@ Status BufferedFile::withdraw(TailBuffer& buffer) {
   const bool has_reserved = std::exchange(reserved_, 0) > 0;
   buffer.withdraw(*this);
   lock.unlock();
-  direct_ = {};
   if (has_reserved) release_reserved();
   return {};
 }
@@ -363,15 +350,18 @@ Status BufferedFile::write_at(uint64_t position, std::span<const ByteView> piece
 Status BufferedFile::sync() {
   {
     const std::lock_guard writing(write_mutex_);
-    TRY(write_all(true));
+    TRY(write_all(false));
     TRY(finish_seal());
+    ++syncs_;
   }
-  return plain_->sync();
+  Status synced = plain_->sync();
+  --syncs_;
+  return synced;
 }
 
 Status BufferedFile::truncate(uint64_t size) {
   const std::lock_guard writing(write_mutex_);
-  TRY(write_and_retire_all(true));
+  TRY(write_and_retire_all(false));
   {
     const std::lock_guard lock(mutex_);
     slots_.clear();

@@ -6,18 +6,19 @@
 //   reserved_  blocks are reserved up to here. No byte beyond it is buffered, so a full disk refuses an append
 //              before it is acknowledged.
 //
-// Whole blocks are written directly, and the parts of a block before and after them through the page cache. So
-// the plain file is always a prefix of the segment. One write runs at a time.
+// The plain file is always a prefix of the segment. One write runs at a time. It is *paced* if it waits until the
+// disk has taken its bytes (io::File::write_out), so that no backlog builds up in the page cache.
 //
-// The fuller the buffer, the more goes through the page cache: from a half on, the disk's threads write that
-// way; from three quarters on, appends do. The last quarter is for files whose write is running, which an
-// append would have to wait for. An append waits only if that quarter, or the file's reserved blocks, are used
-// up before the write ends. While the buffer yields to syncs, the disk's threads always write directly.
+// The fuller the buffer, the more the page cache absorbs: from a half on, the disk's threads no longer pace their
+// writes; from three quarters on, appends write to the file themselves. The last quarter is for files whose write
+// is running, which an append would have to wait for. An append waits only if that quarter, or the file's reserved
+// blocks, are used up before the write ends. While the buffer yields to syncs, the disk's threads always pace.
 //
 // Thread-safe; the calls of append(), seal(), write_at() and truncate() are serialised by the log's owner.
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -39,7 +40,6 @@ class BufferedFile final : public log::TailFile, public std::enable_shared_from_
   Result<bool> append(uint64_t position, std::span<const ByteView> pieces, size_t bytes,
                       bool wanted) override;
   Status seal(uint64_t size) override;
-  bool avoids_page_cache() const override;
 
   // --- io::File ---
   Result<size_t> read_at(uint64_t position, MutableByteView out) const override;
@@ -103,10 +103,10 @@ class BufferedFile final : public log::TailFile, public std::enable_shared_from_
 
   // With write_mutex_ held:
   void prepare(TailBuffer& buffer);
-  Status write_up_to(uint64_t end, bool may_be_direct);
-  Status write_range(io::File& file, uint64_t from, uint64_t to) const;
-  Status write_all(bool may_be_direct);
-  Status write_and_retire_all(bool may_be_direct);
+  Status write_up_to(uint64_t end, bool may_pace);
+  Status write_range(uint64_t from, uint64_t to) const;
+  Status write_all(bool may_pace);
+  Status write_and_retire_all(bool may_pace);
   Status finish_seal();
   void release_reserved();
 
@@ -118,9 +118,9 @@ class BufferedFile final : public log::TailFile, public std::enable_shared_from_
   const std::shared_ptr<io::File> plain_;
   const log::SegmentName name_;
 
-  std::mutex write_mutex_;  // held across writes
-  io::DirectFile direct_;   // guarded by write_mutex_
-  std::mutex size_mutex_;   // keeps the owner's calls from changing the size during release_reserved()
+  std::mutex write_mutex_;           // held across writes
+  std::atomic<uint32_t> syncs_ = 0;  // that are running; raised under write_mutex_
+  std::mutex size_mutex_;  // keeps the owner's calls from changing the size during release_reserved()
 
   mutable std::mutex mutex_;          // guards the rest; never held across a call to a file
   std::shared_ptr<TailStore> store_;  // null: nothing can be buffered now

@@ -10,7 +10,7 @@ namespace {
 
 // After an append a sync starts within this time, whatever its acks.
 constexpr int64_t kSyncDelayMs = 10;
-constexpr uint64_t kJournaledBytesMax = 128u << 10;  // more is faster to sync in the segment itself
+constexpr uint64_t kLargeSyncBytes = 24u << 10;  // smaller ones say little about a log's traffic
 
 }  // namespace
 
@@ -106,9 +106,8 @@ void GroupCommit::begin_sync(io::Loop& loop, log::SyncScope scope) {
 // Called under the same lock as the planning, so that a later truncation finds the request in the journal.
 bool GroupCommit::sync_together_locked(io::Loop& loop, const std::shared_ptr<Sync>& sync) {
   const log::Stretch& records = sync->plan.records;
-  if (sync->checkpoint || out_of_journal_ || !log_.home().shared_sync ||
-      !log_.home().shared_sync->available() || records.file == nullptr ||
-      records.to - records.from > kJournaledBytesMax)
+  if (sync->checkpoint || out_of_journal_ || !log_.home().shared_sync || records.file == nullptr ||
+      !log_.home().shared_sync->takes(records.to - records.from))
     return false;
   SharedSync::Request request;
   request.loop = &loop;
@@ -142,18 +141,38 @@ bool GroupCommit::sync_together_locked(io::Loop& loop, const std::shared_ptr<Syn
 
 void GroupCommit::sync_alone(io::Loop& loop, const std::shared_ptr<Sync>& sync) {
   // A checkpoint is not urgent and must not delay group commit.
+  const io::Lane lane = sync->checkpoint                     ? io::Lane::background
+                        : sync->plan.records.file != nullptr ? io::Lane::segments
+                                                             : io::Lane::sync;
   local_.env().disk->run_in(
-      sync->checkpoint ? io::Lane::background : io::Lane::sync, loop,
+      lane, loop,
       [self = local_.share(this), sync] {
         const int64_t begun_ns = self->local_.env().clock->mono_ns();
         const std::lock_guard files(self->local_.files_mutex());
         // After Partition::remove() a new partition of the same name may use these paths.
         // A stop may have closed the log, and so synced it, while the checkpoint waited for a thread.
         const bool needless = self->log_.removed() || (sync->checkpoint && self->log_.at_rest());
+        if (!needless && !sync->checkpoint) self->extend(*sync);
         if (!needless) sync->outcome = sync->plan.run(*self->local_.env().disk);
         sync->took_ns = self->local_.env().clock->mono_ns() - begun_ns;
       },
       [self = local_.share(this), sync, &loop] { self->end_sync(loop, *sync); });
+}
+
+// fdatasync also writes what was appended while the sync waited for a thread.
+void GroupCommit::extend(Sync& sync) {
+  const std::lock_guard lock(local_.mutex());
+  if (!log_ || log_->closed() || log_.exchanging()) return;
+  Result<log::SyncPlan> newer = log_->sync().plan_sync(log::SyncScope::records);
+  if (!newer.ok()) return;
+  const log::Stretch& records = newer->records;
+  if (records.file != nullptr && records.to - records.from >= kLargeSyncBytes) log_->writer().note_sync();
+  if (records.file != nullptr && records.file == sync.plan.records.file &&
+      records.to > sync.plan.records.to && log_.home().shared_sync)
+    log_.home().shared_sync->pace().note_growth(records.to - sync.plan.records.to);
+  sync_wanted_ = false;
+  sync.plan = std::move(*newer);
+  sync.batches = batches_appended_;
 }
 
 void GroupCommit::end_sync(io::Loop& loop, const Sync& sync) {

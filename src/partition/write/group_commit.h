@@ -63,6 +63,7 @@ class GroupCommit {
   void begin_sync(io::Loop& loop, log::SyncScope scope);
   void sync_alone(io::Loop& loop, const std::shared_ptr<Sync>& sync);
   bool sync_together_locked(io::Loop& loop, const std::shared_ptr<Sync>& sync);
+  void extend(Sync& sync);
   void end_sync(io::Loop& loop, const Sync& sync);
 
   LocalReplica& local_;

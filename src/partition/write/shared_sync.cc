@@ -1,6 +1,7 @@
 #include "partition/write/shared_sync.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 namespace millrace::partition {
@@ -12,6 +13,8 @@ constexpr int64_t kRetryMs = 10'000;
 constexpr uint64_t kRoomForFiles = 8;
 // The most record bytes in one write; further requests wait for the next.
 constexpr uint64_t kRoundBytes = 8u << 20;
+// So many partitions of a full file are synced at once. The file system then commits their metadata together.
+constexpr size_t kSettlesAtOnce = 16;
 
 }  // namespace
 
@@ -21,6 +24,18 @@ struct SharedSync::Round {
   bool refused = false;  // nothing was written: each partition syncs its own files
   bool without_room = false;
 };
+
+struct SharedSync::Emptying {
+  size_t file = 0;
+  Settles waiting;
+  size_t running = 0;
+  std::atomic<bool> failed = false;  // the journal file then stays, because the next start needs it
+};
+
+bool SharedSync::takes(uint64_t bytes) {
+  if (pace_.is_slow(env_.clock->mono_ns()) && pace_.admit_to_segment(bytes)) return false;
+  return available() && bytes <= options_.sync_bytes_max;
+}
 
 void SharedSync::add(Request request) {
   io::Loop& loop = *request.loop;
@@ -112,15 +127,19 @@ Status SharedSync::write(Round& round) {
       // Damage of one partition: its request fails, whatever becomes of the round.
       r.alone = [done = std::move(r.done), added] { done(added); };
       r.done = [fail = r.alone](const Status&) { fail(); };
-    } else if (added.code() == ErrorCode::corrupt_message ||
-               added.code() == ErrorCode::operation_not_attempted) {
+    } else if (added.code() == ErrorCode::corrupt_message) {
       // The journal has no good copy, but the segment is probably intact.
       r.done = [alone = r.alone](const Status&) { alone(); };
     } else if (added.code() != ErrorCode::not_found) {
       TRY(judge(added));  // not_found: a segment removed meanwhile; its records were durable
     }
   }
-  return judge(file.journal->commit());
+  const uint64_t bytes_before = file.journal->size_bytes();
+  const int64_t begun_ns = env_.clock->mono_ns();
+  TRY(judge(file.journal->commit()));
+  const int64_t now_ns = env_.clock->mono_ns();
+  pace_.note_write(file.journal->size_bytes() - bytes_before, now_ns - begun_ns, now_ns);
+  return {};
 }
 
 // Switches to the other journal file, which is empty, and starts to empty the full one.
@@ -145,17 +164,38 @@ Status SharedSync::next_file(io::Loop& loop) {
 
 void SharedSync::empty(size_t full, io::Loop& loop) {
   loop.post([self = shared_from_this(), full, &loop] {
-    auto emptied = std::make_shared<Status>();
-    self->env_.disk->run(
-        loop,
-        [self, full, emptied] {
-          if (self->settle(full)) *emptied = self->reset_file(full);
-        },
-        [self, full, emptied, &loop] {
-          if (emptied->code() == ErrorCode::no_space)
-            loop.call_after(kRetryMs, [self, full, &loop] { self->empty(full, loop); });
-        });
+    const auto emptying = std::make_shared<Emptying>();
+    emptying->file = full;
+    emptying->waiting = self->settles_of(full);
+    self->settle_next(emptying, loop);
   });
+}
+
+void SharedSync::settle_next(const std::shared_ptr<Emptying>& emptying, io::Loop& loop) {
+  if (emptying->failed) return;
+  if (emptying->waiting.empty() && emptying->running == 0) return reset_soon(emptying->file, loop);
+  for (; !emptying->waiting.empty() && emptying->running < kSettlesAtOnce; emptying->waiting.pop_back()) {
+    ++emptying->running;
+    env_.disk->run_in(
+        io::Lane::segments, loop,
+        [emptying, settle = std::move(emptying->waiting.back())] {
+          if (!settle().ok()) emptying->failed = true;
+        },
+        [self = shared_from_this(), emptying, &loop] {
+          --emptying->running;
+          self->settle_next(emptying, loop);
+        });
+  }
+}
+
+void SharedSync::reset_soon(size_t full, io::Loop& loop) {
+  const auto outcome = std::make_shared<Status>();
+  env_.disk->run_in(
+      io::Lane::sync, loop, [self = shared_from_this(), full, outcome] { *outcome = self->reset_file(full); },
+      [self = shared_from_this(), full, outcome, &loop] {
+        if (outcome->code() == ErrorCode::no_space)
+          loop.call_after(kRetryMs, [self, full, &loop] { self->reset_soon(full, loop); });
+      });
 }
 
 Status SharedSync::reset_file(size_t full) {
@@ -170,15 +210,9 @@ Status SharedSync::reset_file(size_t full) {
   return {};
 }
 
-// Syncs the partitions' own files. False: a sync failed, and the journal file stays, because the next start
-// needs it.
-bool SharedSync::settle(size_t file) {
-  std::vector<std::function<Status()>> all;
-  {
-    const std::lock_guard lock(mutex_);
-    for (const auto& [partition, settle] : files_[file].partitions) all.push_back(settle);
-  }
-  return std::ranges::all_of(all, [](const auto& settle) { return settle().ok(); });
+SharedSync::Settles SharedSync::settles_of(size_t file) const {
+  const std::lock_guard lock(mutex_);
+  return files_[file].partitions | std::views::values | std::ranges::to<Settles>();
 }
 
 bool SharedSync::holds(const std::string& partition) const {
@@ -232,7 +266,7 @@ Status SharedSync::close() {
     return Error(ErrorCode::kafka_storage_error, directory_ + ": the next start needs the journal");
   };
   for (size_t i = 0; i < files_.size(); ++i) {
-    if (!settle(i)) return stays();
+    if (!std::ranges::all_of(settles_of(i), [](const auto& settle) { return settle().ok(); })) return stays();
   }
   const std::lock_guard file_lock(file_mutex_);
   emptying_ = true;  // no new file is begun from now on

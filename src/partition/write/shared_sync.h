@@ -1,7 +1,7 @@
 // Group commit across partitions. The new records of all partitions of a data directory that wait for a sync
 // are copied to the directory's journal (log/directory/journal_file.h), and one write makes all of them durable. That is
 // faster even for one partition: the journal's blocks exist already, so the file system has nothing else to
-// write.
+// write. But such records are written twice, so large syncs do not use the journal (takes()).
 //
 // Records in the journal are also in their segments, or on their way there (tail_buffer.h). When a journal file is full, those segments are synced
 // before the file is used again. Before files of a log are truncated, replaced or removed, the partition must
@@ -24,9 +24,11 @@
 
 #include "base/monitoring/trace.h"
 #include "base/result.h"
+#include "io/clock.h"
 #include "io/disk.h"
 #include "io/loop.h"
 #include "log/directory/journal_file.h"
+#include "partition/write/disk_pace.h"
 
 namespace millrace::partition {
 
@@ -35,6 +37,8 @@ class SharedSync final : public std::enable_shared_from_this<SharedSync> {
   struct Options {
     /// Size at which a journal file is full; 0: no journal is used.
     uint64_t file_bytes = 64u << 20;
+    /// More is faster to sync in the segment itself.
+    uint64_t sync_bytes_max = 128u << 10;
   };
   struct Environment {
     io::Disk* disk = nullptr;
@@ -42,6 +46,7 @@ class SharedSync final : public std::enable_shared_from_this<SharedSync> {
     /// Called when the journal could not be written or synced and the directory must be fenced. On any
     /// thread.
     std::function<void(const std::string& directory, const Error&)> on_storage_failure;
+    const io::Clock* clock = nullptr;
   };
   /// A sync of one partition. Either `done` or `alone` is called, once, on the loop.
   struct Request {
@@ -60,6 +65,9 @@ class SharedSync final : public std::enable_shared_from_this<SharedSync> {
 
   /// False while add() would only call Request::alone.
   bool available() const { return available_.load(std::memory_order_relaxed); }
+  /// Whether the journal is available, and the better way to sync so many bytes of one partition.
+  bool takes(uint64_t bytes);
+  DiskPace& pace() { return pace_; }
   /// Queues the request for the next sync of the journal. Call it on the request's loop.
   void add(Request request);
 
@@ -88,7 +96,11 @@ class SharedSync final : public std::enable_shared_from_this<SharedSync> {
   void begin_round(io::Loop& loop);
   void continue_rounds(io::Loop& loop);
   void run_round(Round& round);
-  bool settle(size_t file);
+  using Settles = std::vector<std::function<Status()>>;
+  struct Emptying;
+  Settles settles_of(size_t file) const;
+  void settle_next(const std::shared_ptr<Emptying>& emptying, io::Loop& loop);
+  void reset_soon(size_t full, io::Loop& loop);
   // With file_mutex_ held:
   Status write(Round& round);
   Status next_file(io::Loop& loop);
@@ -100,6 +112,7 @@ class SharedSync final : public std::enable_shared_from_this<SharedSync> {
   const Options options_;
   const std::string directory_;
   std::atomic<bool> available_{true};
+  DiskPace pace_;
 
   // Held during writes, so taken only where blocking is allowed. Taken before mutex_.
   std::mutex file_mutex_;

@@ -1,7 +1,7 @@
 // The tail buffer of a data directory: a cache of fixed size for the newest bytes of its busy logs. An append
-// is one copy into it, without a system call. Large direct writes then take the bytes to their segments, and
-// readers at the end of a log get them from the buffer. This avoids the page cache's work for each page, which
-// is half of the cost of a 16 KiB batch.
+// is one copy into it, without a system call. Large writes then take the bytes to their segments, and readers at
+// the end of a log get them from the buffer. The page cache keeps large writes in large pages, which cost a fraction
+// of those that single batches would make, and it serves the readers that are further behind.
 //
 // The buffer is a mapped file (tail_store.h). So, like the page cache, it keeps its bytes when the process is
 // killed, and loses them when the power fails. It makes nothing durable: a sync still does that.
@@ -43,7 +43,7 @@ class TailBuffer final : public std::enable_shared_from_this<TailBuffer> {
  public:
   struct Options {
     uint64_t bytes = 128u << 20;     // 0: no tail buffer is used
-    size_t piece_bytes = 64u << 10;  // a multiple of the block of direct writes
+    size_t piece_bytes = 64u << 10;  // a multiple of the size of a page
     int64_t check_ms = 1'000;        // a log leaves the buffer after it was not busy for this time
   };
   struct Environment {
@@ -52,9 +52,9 @@ class TailBuffer final : public std::enable_shared_from_this<TailBuffer> {
     Trace trace;
     /// Called when the directory must be fenced. On any thread, possibly under locks.
     std::function<void(const std::string& directory, const Error&)> on_storage_failure;
-    Counter* direct_bytes = nullptr;  // may be null, like the next
-    Counter* waits = nullptr;         // appends that waited for a write
-    Counter* throttles = nullptr;     // calls of charge() that asked for a pause
+    Counter* paced_bytes = nullptr;  // see buffered_file.h; may be null, like the next
+    Counter* waits = nullptr;        // appends that waited for a write
+    Counter* throttles = nullptr;    // calls of charge() that asked for a pause
   };
 
   TailBuffer(Environment environment, Options options, std::string data_directory);
@@ -78,10 +78,10 @@ class TailBuffer final : public std::enable_shared_from_this<TailBuffer> {
   using Pieces = std::vector<std::shared_ptr<TailPiece>>;
 
   // --- for BufferedFile ---
-  /// Direct writes that run at the same time, each to another file. While the disk keeps up there is only one,
+  /// Writes that run at the same time, each to another file. While the disk keeps up there is only one,
   /// so that other users of the disk wait for no more than that.
   static constexpr size_t kWritersMax = 4;
-  /// The size of a direct write, in pieces.
+  /// The size of a write, in pieces.
   static constexpr size_t kWritePiecesMin = 2;
   static constexpr size_t kWritePiecesMax = 16;
   /// If the buffer is fuller, appends go through the page cache.

@@ -9,7 +9,6 @@ namespace {
 Result<std::shared_ptr<io::File>> create_zeroed(io::Disk& disk, const std::string& path, uint64_t bytes) {
   TRY_ASSIGN(std::shared_ptr<io::File> file, disk.open(path, io::OpenMode::create));
   TRY(file->truncate(0));
-  TRY(file->open_direct(io::DirectWrites::unsynced));
   if (!file->reserve(bytes)) return Error(ErrorCode::no_space, path + ": no blocks could be reserved");
   TRY(file->truncate(bytes));
   return file;
@@ -61,7 +60,6 @@ TailPiece::~TailPiece() {
   store_->free_.push(number_);
 }
 
-// A byte has the same place in its block as in the segment, which direct writes need.
 uint64_t TailPiece::buffer_position(uint64_t position) const {
   return uint64_t{number_} * store_->piece_bytes_ + position % store_->piece_bytes_;
 }

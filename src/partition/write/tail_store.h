@@ -53,8 +53,7 @@ class TailPiece {
 
 class TailStore final : public std::enable_shared_from_this<TailStore> {
  public:
-  /// Creates and maps the files; blocks. `piece_bytes`: a multiple of the block of direct writes. Errors:
-  /// invalid_argument (the file system lacks mappings or direct writes), no_space, io_error.
+  /// Creates and maps the files; blocks. Errors: invalid_argument (see io::File::map()), no_space, io_error.
   static Result<std::shared_ptr<TailStore>> create(io::Disk& disk, const std::string& data_directory,
                                                    size_t pieces, size_t piece_bytes);
 

@@ -349,11 +349,6 @@ void StorageFaults::damage(Slot& slot) {
       files, [&](const std::string& f) { return f.ends_with(log::kLogSuffix) && f > victim->path; });
   const uint64_t roll = dice_.below(12);
   const uint64_t at = roll < 6 ? victim->position + 16 + dice_.below(victim->size - 16) : 0;
-  // To append to a page that a direct write has dropped from the cache, the system reads it, and nothing verifies
-  // that read: docs/operating/known-limits.md.
-  if (roll < 6 && active && disk_.direct_writes &&
-      at / FileContent::kPage == disk_.content(victim->path)->size() / FileContent::kPage)
-    return;
   slot.model.damaged = true;
   if (roll < 6) {
     disk_.flip_bit(victim->path, at, static_cast<uint32_t>(dice_.below(8)));

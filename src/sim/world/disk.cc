@@ -64,8 +64,7 @@ class SimDisk::SimMapping final : public io::Mapping {
 
 class SimDisk::SimFile final : public io::File {
  public:
-  SimFile(SimDisk& disk, std::string path, std::shared_ptr<Inode> inode,
-          std::optional<io::DirectWrites> direct = std::nullopt)
+  SimFile(SimDisk& disk, std::string path, std::shared_ptr<Inode> inode, bool direct = false)
       : disk_(disk),
         path_(std::move(path)),
         inode_(std::move(inode)),
@@ -88,7 +87,7 @@ class SimDisk::SimFile final : public io::File {
     if (is_dead()) return dead();
     if (!direct_) return disk_.write(*inode_, path_, position, pieces);
     TRY(disk_.write_direct(*inode_, path_, position, pieces));
-    if (direct_ == io::DirectWrites::unsynced || disk_.bugs.skip_durable_write) return {};
+    if (disk_.bugs.skip_durable_write) return {};
     ++disk_.counters.durable_writes;
     return sync();
   }
@@ -106,11 +105,11 @@ class SimDisk::SimFile final : public io::File {
     return synced;
   }
   bool reserve(uint64_t size) override { return !is_dead() && disk_.reserve(*inode_, path_, size); }
-  Result<io::DirectFile> open_direct(io::DirectWrites writes) override {
+  Result<io::DirectFile> open_direct() override {
     if (is_dead()) return dead();
     if (!disk_.direct_writes) return Error(ErrorCode::invalid_argument, path_ + ": no direct writes");
     if (std::optional<Error> error = disk_.refuses(DiskCall::open, inode_->device(), path_)) return *error;
-    return io::DirectFile{std::make_shared<SimFile>(disk_, path_, inode_, writes), FileContent::kSector};
+    return io::DirectFile{std::make_shared<SimFile>(disk_, path_, inode_, true), FileContent::kSector};
   }
   Result<std::unique_ptr<io::Mapping>> map() override {
     if (is_dead()) return dead();
@@ -131,7 +130,7 @@ class SimDisk::SimFile final : public io::File {
   const std::string path_;
   const std::shared_ptr<Inode> inode_;
   const uint64_t generation_;
-  const std::optional<io::DirectWrites> direct_;
+  const bool direct_;
   bool sync_failed_ = false;
 };
 

@@ -10,8 +10,8 @@
 // One power cut in ten loses nothing.
 // When a process is killed, all files stay as they were, synced or not: the page cache survives.
 //
-// Stores into a mapping and direct writes are unsynced changes like any other. A direct write must have whole
-// sectors, and drops its pages from the page cache. A durable direct write is followed by a sync.
+// Stores into a mapping are unsynced changes like any other. A direct write must have whole sectors, drops its
+// pages from the page cache, and is followed by a sync.
 //
 // Bytes that were written or read are in the page cache until a power cut or evict(). Only reads from the
 // medium can go wrong (bit flips, unreadable sectors).

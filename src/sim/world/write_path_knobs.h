@@ -27,6 +27,7 @@ inline WritePathKnobs draw_write_path(uint64_t seed, int64_t journal_bytes_min, 
   buffer.piece_bytes = FileContent::kSector << (dice.percent(70) ? 0 : 1);
   buffer.bytes = dice.percent(25) ? 0 : buffer.piece_bytes * static_cast<uint64_t>(dice.between(8, 64));
   buffer.check_ms = dice.skewed(100, 10'000);
+  if (dice.percent(40)) k.options.journal.sync_bytes_max = static_cast<uint64_t>(dice.skewed(64, 4'096));
   return k;
 }
 

@@ -126,7 +126,7 @@ class Topic:
 
 @contextlib.contextmanager
 def busy(topic):
-    """Inside the block direct writes have begun or, without a buffer, as much is written as they would need."""
+    """Inside the block the buffer's writes have begun or, without a buffer, as much is written as they would need."""
 
     def progress():
         return sum(topic.acked) // 300 if NO_BUFFER else topic.broker.metric(DIRECT_BYTES)
@@ -134,9 +134,7 @@ def busy(topic):
     before = progress()
     with topic.written():
         if not poll_until(lambda: progress() > before, 20):
-            raise RuntimeError(
-                f"nothing is written directly; errors of the writers: {topic.errors}\n{topic.broker.log()[-1500:]}"
-            )
+            raise RuntimeError(f"the buffer writes nothing; errors of the writers: {topic.errors}\n{topic.broker.log()[-1500:]}")
         yield
 
 
@@ -160,11 +158,8 @@ def test_kills(folder, image):
                 time.sleep(random.uniform(0, 0.1))
                 broker.kill()
             verify(f"kill {n + 1}", broker.directory)
-            # A read from the disk would make the log leave the buffer, so the reader gets a broker of its own.
             broker.start()
             topic.check(f"kill {n + 1}")
-            broker.kill()
-            broker.start()
         said = "no tail buffer" if NO_BUFFER else "restored from the tail buffer"
         assert said in broker.log(), f"the log says '{said}'"
         with busy(topic):
@@ -188,19 +183,15 @@ def test_readers(folder, image):
                         topic.acked[p] += 1
                     while topic.read[p] < topic.acked[p]:
                         topic.compare(c, p)
-        assert broker.metric(DIRECT_BYTES) > 0, "a reader at the end gets every batch, and direct writes go on"
+        assert broker.metric(DIRECT_BYTES) > 0, "a reader at the end gets every batch, and the buffer stays in use"
         with busy(topic):
             eventually(lambda: broker.metric(DIRECT_BYTES) > 64 << 20, 60)
-        # Only a read that misses the page cache counts, and the kernel's read-ahead can stay ahead of a slow reader.
+        before = image.read_bytes()
+        topic.check("a late reader", again=True)
+        assert image.read_bytes() - before < 1 << 20, "a reader that is far behind gets its records from memory"
         for segment in broker.directory.glob("readers-*/*.log"):
             evict(segment)
-        topic.check("a late reader", again=True)
-        with topic.written():
-            time.sleep(1)  # for the writes that were under way
-            direct, acked = broker.metric(DIRECT_BYTES), sum(topic.acked)
-            eventually(lambda: sum(topic.acked) > acked + 600, 60)
-            assert broker.metric(DIRECT_BYTES) == direct, "after a late reader, appends go through the page cache"
-        topic.check("the late reader")
+        topic.check("a reader of the disk", again=True)
 
 
 def test_zeros(folder, image):
@@ -245,7 +236,7 @@ def test_slow_disk(folder, shim):
         broker.settings += [SMALL_BUFFER, "log.segment.bytes=1073741824"]
         topic = Topic(broker.start(), "slow", 1, durability="replicated")
         with busy(topic):
-            broker.rule("direct slow-data 1 1000000 slow 400")
+            broker.rule("paced slow-data 1 1000000 slow 400")
             assert eventually(lambda: broker.metric("millrace_tail_buffer_waits_total") > 0, 30), "a slow disk fills the buffer"
             broker.kill()
         assert topic.errors == [], "... and no append is refused"
@@ -269,7 +260,7 @@ def test_a_flood_is_throttled_beside_a_topic_that_syncs(folder, shim):
             return throttles()
 
         with busy(flood), broker.connect() as c:
-            broker.rule("direct flood- 1 1000000 slow 50")
+            broker.rule("paced flood- 1 1000000 slow 50")
             assert not poll_until(throttles, 2, 0.1), "alone, it may use the page cache"
             eventually(throttles_after_a_sync, 30, 0.2)
             broker.kill()

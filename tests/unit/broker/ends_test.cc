@@ -89,8 +89,8 @@ TEST_CASE("appends that go on do not hold up who asks for an end", "[ends]") {
   EndsRig r;
   r.append();
   const auto end = r.list({kLatest});
+  REQUIRE(r.doors[0].disk.run_one());
   r.append();
-  REQUIRE(r.doors[0].disk.run_one());  // planned before the second
   r.loop.settle();
   CHECK(r.answer_of(end).offset == 1);
 }

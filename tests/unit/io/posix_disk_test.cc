@@ -84,7 +84,7 @@ TEST_CASE("a direct handle follows its file through renames and closed descripto
   PosixDisk disk(small(1));
   const std::shared_ptr<File> file = must_open(disk, root.at("a"));
   REQUIRE(disk.rename(root.at("a"), root.at("b")).ok());
-  const Result<DirectFile> direct = file->open_direct(DirectWrites::durable);
+  const Result<DirectFile> direct = file->open_direct();
   REQUIRE(direct.ok());
   REQUIRE(disk.rename(root.at("b"), root.at("c")).ok());
   const std::shared_ptr<File> other = must_open(disk, root.at("b"));
@@ -168,7 +168,7 @@ TEST_CASE("disk: syncfs stands for the sync of a file only until that file chang
   };
   const auto kept = written(data + "/kept"), grown = written(data + "/grown"), cut = written(data + "/cut"),
              shared = written(data + "/shared"), outside = written(top.at("outside"));
-  (void)shared->open_direct(DirectWrites::unsynced);
+  (void)shared->open_direct();
 
   const bool vouched = disk.write_back(data);  // depends on the kernel and the file system
   for (const auto& file : {kept, grown, cut}) CHECK(file->is_written_back() == vouched);

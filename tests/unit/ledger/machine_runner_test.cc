@@ -198,10 +198,11 @@ TEST_CASE("replies keep the order of their requests", "[ledger]") {
   r.start();
   r.ask("first", Add{"a", 1});
   r.ask("look", Look{"a"});  // saw what is not committed: it waits, too
-  r.ask("second", Add{"a", 2});
   r.loop.settle();
+  REQUIRE(r.disk.run_one());
+  r.ask("second", Add{"a", 2});
   CHECK(r.answers.empty());
-  r.run_disk();
+  r.loop.settle();
   CHECK(r.answers == Answers{{"first", 1}, {"look", 1}});
   r.run_all();
   CHECK(r.answers == Answers{{"first", 1}, {"look", 1}, {"second", 3}});

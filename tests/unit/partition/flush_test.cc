@@ -71,10 +71,10 @@ TEST_CASE("an append during a flush gets the next one", "[flush]") {
   r.lead();
   (void)r.append({}, false);
   CHECK_FALSE(await_flush(r, Offset(1), 1, false));
-  CHECK(r.disk.waiting() == 1);
+  CHECK(r.disk.run_one());
   (void)r.append({}, false);
   CHECK_FALSE(await_flush(r, Offset(2), 2, false));
-  r.run_disk();
+  r.loop.settle();
   CHECK(r.waiter->commits == Told{{1, ErrorCode::none}});
   r.run_all();
   CHECK(r.waiter->commits == Told{{1, ErrorCode::none}, {2, ErrorCode::none}});

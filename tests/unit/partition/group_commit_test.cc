@@ -97,13 +97,13 @@ TEST_CASE("appends during a sync go into the next one, together", "[partition]")
   r.lead();
   (void)r.append();
   CHECK_FALSE(r.await_commit(Offset(1), 1));
-  CHECK(r.disk.waiting() == 1);
-  // Under way: these were not there when it was planned.
+  CHECK(r.disk.run_one());
+  // The loop has not got its result yet.
   (void)r.append();
   (void)r.append();
   CHECK_FALSE(r.await_commit(Offset(3), 3));
   CHECK(r.disk.runs == 1);
-  r.run_disk();
+  r.loop.settle();
   CHECK(r.high_watermark() == Offset(1));
   CHECK(r.waiter->commits == Told{{1, ErrorCode::none}});
   CHECK(r.disk.waiting() == 1);  // begun at once
@@ -112,6 +112,17 @@ TEST_CASE("appends during a sync go into the next one, together", "[partition]")
   CHECK(r.waiter->commits == Told{{1, ErrorCode::none}, {3, ErrorCode::none}});
   CHECK(r.disk.waiting() == 0);
   CHECK(r.disk.runs == 2);
+}
+
+TEST_CASE("appends join a sync that still waits for a thread", "[partition]") {
+  Rig r;
+  r.lead();
+  (void)r.append();
+  (void)r.append();
+  CHECK_FALSE(r.await_commit(Offset(2), 2));
+  r.run_all();
+  CHECK(r.high_watermark() == Offset(2));
+  CHECK(r.disk.runs == 1);
 }
 
 TEST_CASE("an append that nobody waits for is synced within 10 ms", "[partition]") {

@@ -24,12 +24,12 @@ struct SharedRig {
   std::vector<std::string> told;  // "a-0 ok", "a-0 alone", "a-0 failed"
   std::vector<std::string> settled;
   std::set<std::string> stuck;  // cannot be settled
-  bool may_bypass_cache = false;
 
   explicit SharedRig(uint64_t file_bytes = 1 << 20) {
     for (const char* p : {"a-0", "a-1", "a-2"}) files.put(segment(p), {});
     SharedSync::Environment environment;
     environment.disk = &disk;
+    environment.clock = &clock;
     environment.on_storage_failure = [this](const std::string& directory, const Error&) {
       failures.push_back(directory);
     };
@@ -48,7 +48,7 @@ struct SharedRig {
     SharedSync::Request r;
     r.loop = &loop;
     r.partition = partition;
-    r.records = {file, Offset(0), from, from + bytes.size(), is_intact, may_bypass_cache};
+    r.records = {file, Offset(0), from, from + bytes.size(), is_intact};
     r.done = [this, partition](const Status& s) { told.push_back(partition + (s.ok() ? " ok" : " failed")); };
     r.alone = [this, partition] { told.push_back(partition + " alone"); };
     r.settle = [this, partition, file]() -> Status {
@@ -101,19 +101,45 @@ TEST_CASE("shared sync: a partition whose records were read with damage syncs it
   CHECK(r.content("a-1") == "uno ");
 }
 
-TEST_CASE("shared sync: records that a direct write has taken out of memory are not read from the disk",
-          "[shared]") {
+TEST_CASE("disk pace: only large and long writes show that the bytes per second are the limit", "[shared]") {
+  constexpr int64_t kMs = 1'000'000;
+  const auto [bytes, took_ms, slow] = GENERATE(table<uint64_t, int64_t, bool>({
+      {400'000, 10, true},     // 40 MB/s
+      {1'000'000, 8, true},    // 125 MB/s
+      {4'096, 10, false},      // a disk with a long latency
+      {100'000, 1, false},     // one write of a disk on the network
+      {8'000'000, 10, false},  // a fast disk under heavy load
+  }));
+  DiskPace pace;
+  int64_t now_ns = 0;
+  while (now_ns < 1'000 * kMs) pace.note_write(bytes, took_ms * kMs, now_ns += took_ms * kMs);
+  CHECK(pace.is_slow(now_ns) == slow);
+  CHECK_FALSE(pace.is_slow(now_ns + 60'000 * kMs));
+}
+
+TEST_CASE("disk pace: small syncs go to their segments while the average stays large", "[shared]") {
+  DiskPace pace;
+  CHECK_FALSE(pace.admit_to_segment(16'384));
+  CHECK(pace.admit_to_segment(49'152));
+  CHECK_FALSE(pace.admit_to_segment(4'000));
+  CHECK(pace.admit_to_segment(16'384));
+  CHECK_FALSE(pace.admit_to_segment(16'384));
+  pace.note_growth(16'384);
+  CHECK(pace.admit_to_segment(16'384));
+}
+
+TEST_CASE("shared sync: a slow disk leaves it only the small syncs", "[shared]") {
   SharedRig r;
-  r.may_bypass_cache = true;
-  r.files.is_cold = [](const std::string& path, uint64_t, size_t) {
-    return path == SharedRig::segment("a-0");
+  CHECK(r.shared->takes(64'000));
+  CHECK_FALSE(r.shared->takes(200'000));
+  r.files.fault = [&](test::DiskOp op, const std::string& path) {
+    if (op == test::DiskOp::sync && path.ends_with("record-journal-0")) r.clock.advance(300);
+    return ErrorCode::none;
   };
-  r.loop.in_tick([&] {
-    r.write("a-0", "one ");
-    r.write("a-1", "uno ");
-  });
+  r.write("a-0", std::string(100'000, 't'));
   r.run_all();
-  CHECK(r.take() == Words{"a-0 alone", "a-1 ok"});
+  CHECK_FALSE(r.shared->takes(64'000));
+  CHECK(r.shared->takes(4'000));
 }
 
 TEST_CASE("shared sync: who leaves is done, and the journal forgets him", "[shared]") {

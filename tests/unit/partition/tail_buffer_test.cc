@@ -53,7 +53,7 @@ struct TailRig {
   test::ManualLoop loop{clock};
   io::PosixDisk files{{}};
   test::DeferredDisk disk{files};
-  Counter direct_bytes;
+  Counter paced_bytes;
   std::atomic<int> failures = 0;
   std::shared_ptr<TailBuffer> buffer;
 
@@ -62,7 +62,7 @@ struct TailRig {
     environment.disk = threads ? static_cast<io::Disk*>(&files) : &disk;
     environment.loop = &loop;
     environment.on_storage_failure = [this](const std::string&, const Error&) { ++failures; };
-    environment.direct_bytes = &direct_bytes;
+    environment.paced_bytes = &paced_bytes;
     buffer = std::make_shared<TailBuffer>(environment, TailBuffer::Options{kBufferPieces * kPiece, kPiece},
                                           root.path());
   }
@@ -107,13 +107,11 @@ TEST_CASE("tail buffer: a backlog throttles appends without syncs, but only besi
   const size_t backlog = kBufferPieces * kPiece * 5 / 8;
   REQUIRE(*tail.append(backlog));
   CHECK(r.buffer->charge(backlog, false) == 0);
-  CHECK_FALSE(tail.file->avoids_page_cache());
   CHECK(r.buffer->charge(1, true) == 0);
-  CHECK(tail.file->avoids_page_cache());
   CHECK(r.buffer->charge(1, false) > 0);
-  SECTION("until it is written, without the page cache") {
+  SECTION("until the disk has taken it") {
     r.work();
-    CHECK(r.direct_bytes.value() >= backlog - 2 * kPiece);
+    CHECK(r.paced_bytes.value() >= backlog - 2 * kPiece);
     REQUIRE(tail.file->sync().ok());
     CHECK(r.on_disk() == bytes_at(0, tail.size));
   }
@@ -150,13 +148,13 @@ TEST_CASE("tail buffer: buffered bytes are read back, and survive a kill", "[tai
   CHECK_FALSE(r.has_files());
 }
 
-TEST_CASE("tail buffer: whole blocks are written directly, the rest by a sync", "[tail]") {
+TEST_CASE("tail buffer: whole pieces are written by its thread, the rest by a sync", "[tail]") {
   TailRig r;
   Tail tail = r.open_ready();
   REQUIRE(*tail.append(20 * kPiece));
   r.work();
   CHECK(r.on_disk() == bytes_at(0, 20 * kPiece));
-  CHECK(r.direct_bytes.value() == 19 * kPiece);
+  CHECK(r.paced_bytes.value() == 20 * kPiece - 100);
   CHECK(tail.file->source_of(10 * kPiece, 1).file == nullptr);  // kept for readers
   REQUIRE(tail.file->sync().ok());
   CHECK(r.on_disk() == bytes_at(0, tail.size));
@@ -267,7 +265,7 @@ TEST_CASE("tail buffer: while the disk does nothing, the page cache takes the ex
     for (Tail& tail : tails) REQUIRE(tail.append(1000).ok());
   }
   for (const Tail& tail : tails) CHECK(tail.reads(0, tail.size));
-  CHECK(r.direct_bytes.value() == 0);
+  CHECK(r.paced_bytes.value() == 0);
   CHECK(r.restart() > 0);
   for (size_t i = 0; i < tails.size(); ++i)
     CHECK(r.on_disk("t-" + std::to_string(i)) == bytes_at(0, tails[i].size));
@@ -328,7 +326,7 @@ TEST_CASE("tail buffer: appends, reads, syncs and its own writers run at the sam
       wrong += !(i % 5 == 0 ? r.buffer->leave("t-1") : tails[i % 3].file->sync()).ok();
   });
   std::mt19937_64 random(2);
-  for (int step = 0; step < 3'000 || (r.direct_bytes.value() == 0 && step < 30'000); ++step) {
+  for (int step = 0; step < 3'000 || (r.paced_bytes.value() == 0 && step < 30'000); ++step) {
     const size_t i = random() % tails.size();
     wrong += !tails[i].append(1 + random() % kPiece, random() % 50 != 0).ok();
     ends[i] = tails[i].size;
@@ -344,7 +342,7 @@ TEST_CASE("tail buffer: appends, reads, syncs and its own writers run at the sam
   syncer.join();
   CHECK(wrong == 0);
   CHECK(r.failures == 0);
-  CHECK(r.direct_bytes.value() > 0);
+  CHECK(r.paced_bytes.value() > 0);
   REQUIRE(r.buffer->close().ok());
   CHECK_FALSE(r.has_files());
   for (size_t i = 0; i < tails.size(); ++i)

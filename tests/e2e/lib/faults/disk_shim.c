@@ -4,7 +4,7 @@
  *
  *   OPERATION SUBSTRING FIRST COUNT ACTION [VALUE]
  *
- * OPERATION: sync (fsync, fdatasync, a write with O_DSYNC), write (pwrite, pwritev), direct (a write with O_DIRECT), read (pread),
+ * OPERATION: sync (fsync, fdatasync, a write with O_DSYNC), write (pwrite, pwritev), paced (sync_file_range that writes), read (pread),
  * open, rename. The rule speaks of operations on
  * paths that contain SUBSTRING; of those, counted since the rule was first seen, it hits COUNT from number FIRST (1: the
  * next). ACTION: error VALUE (an errno), short VALUE (a write takes that many bytes at most, the next fails with ENOSPC),
@@ -148,6 +148,12 @@ int fdatasync(int fd) {
   return next(fd);
 }
 
+int sync_file_range(int fd, off64_t at, off64_t count, unsigned flags) {
+  NEXT(sync_file_range);
+  if (flags & SYNC_FILE_RANGE_WRITE) FAIL_IF(judge_fd("paced", fd));
+  return next(fd, at, count, flags);
+}
+
 int rename(const char *from, const char *to) {
   NEXT(rename);
   FAIL_IF(judge("rename", from));
@@ -178,7 +184,6 @@ ssize_t __pread64_chk(int fd, void *out, size_t size, off64_t at, size_t room) {
     long verdict = judge_fd("write", fd); \
     FAIL_IF(verdict); \
     const int flags = fcntl(fd, F_GETFL); \
-    if (flags & O_DIRECT) FAIL_IF(judge_fd("direct", fd)); \
     if (flags & O_DSYNC) FAIL_IF(judge_fd("sync", fd)); \
     if (verdict < 0 && (flags & O_DIRECT)) FAIL_IF(judge_fd("write", fd)); /* a direct write has whole blocks or nothing */ \
     if (verdict < 0 && count > 0) { \

@@ -94,6 +94,11 @@ class Image:
             library.sync_file_range(descriptor, begin & ~4095, random.randrange(1 << 16), 7)
             os.close(descriptor)
 
+    def read_bytes(self):
+        """How much was read from the device so far."""
+        device = os.stat(self.path).st_dev
+        return int(pathlib.Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat").read_text().split()[2]) * 512
+
     def free_bytes(self):
         status = os.statvfs(self.path)
         return status.f_bavail * status.f_frsize
