@@ -55,6 +55,7 @@ void BrokerServer::make_broker(BrokerConfig config) {
                                                                  options_.limits, SIZE_MAX, options_.trace));
     require_logins(*connections_.back(),
                    [this, i]() -> const meta::Image& { return *broker_->loop_state(i).view->image; });
+    broker_->loop_state(i).connections = connections_.back().get();
     broker_->loop_state(i).on_logins_changed = [this, i] {
       connections_[i]->close_revoked();
       if (i == 0) env_.control_loop->post([this] { internal_connections_->close_revoked(); });

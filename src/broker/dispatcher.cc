@@ -24,6 +24,7 @@
 #include "wire/messages/alter_user_scram_credentials.h"
 #include "wire/messages/api_versions.h"
 #include "wire/messages/backup.h"
+#include "wire/messages/connections.h"
 #include "wire/messages/consumer_group_describe.h"
 #include "wire/messages/consumer_group_heartbeat.h"
 #include "wire/messages/create_acls.h"
@@ -201,6 +202,7 @@ constexpr auto kRoutes = std::to_array<Route>({
     route<wire::RemoveRaftVoterRequest>(),
     route<wire::BackupRequest>(),
     route<wire::MirrorRequest>(),
+    route<wire::ConnectionsRequest>(),
 });
 
 // Requests that only the active controller can answer: they are forwarded whole to its node.
@@ -262,6 +264,7 @@ Status run_at_controller(Forwarding& forwarding, Call&& call, MutableByteView bo
   passed.listener = call.connection().listener;
   passed.principal = call.principal().text;
   passed.by_token = call.principal().by_token;
+  passed.groups = call.principal().groups;
   passed.client_host = call.connection().peer.host;
   passed.caller_addresses = call.connection().caller_addresses;
   passed.needs_authorizer =
@@ -386,7 +389,7 @@ void run_forwarded(LoopState& state, const ledger::ForwardRequest& request, Forw
   client->listener = request.listener;
   client->peer.host = request.client_host;
   client->caller_addresses = request.caller_addresses;
-  client->principal = {request.principal, request.by_token};
+  client->principal = {request.principal, request.by_token, request.groups};
   run_locally(state, std::move(header), std::move(client), body, std::move(sink));
 }
 

@@ -5,6 +5,7 @@
 #include "control/draft.h"
 #include "meta/config_view.h"
 #include "meta/default_replicas.h"
+#include "security/acls/roles.h"
 
 namespace millrace::control {
 namespace {
@@ -72,11 +73,14 @@ class MirrorDecision {
       if (!wanted.contains(acl) && image().acls().contains(acl))
         draft_.add(meta::AclRecord{acl, /*removed=*/true});
     }
+    const bool has_roles = std::ranges::any_of(wanted, security::is_role_assignment);
+    if (has_roles) TRY(meta::check_format_level(image().format_level(), meta::kFormatTeams));
     std::set<security::Acl> now_owned;
     for (const security::Acl& acl : wanted) {
       TRY(security::check(acl));
       // The source's authorizer may know groups. Here the entry would deny nothing, while those that allow were copied.
-      if (acl.permission == security::Permission::deny && !acl.principal.starts_with("User:"))
+      if (acl.permission == security::Permission::deny && !acl.principal.starts_with("User:") &&
+          !(has_roles && acl.principal.starts_with(security::kRoleType)))
         return Error(
             ErrorCode::policy_violation,
             fmt::format("'{}' would have no effect here. In the source, replace it by an entry for each user",

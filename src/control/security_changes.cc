@@ -7,6 +7,7 @@
 #include "control/controller.h"
 #include "control/draft.h"
 #include "security/acls/new_acl.h"
+#include "security/acls/roles.h"
 
 namespace millrace::control {
 namespace {
@@ -97,6 +98,32 @@ Outcome check_credential_change(const meta::Image& image, const std::string& use
   return {};
 }
 
+// The credential after a valid change. A rotation that is repeated changes nothing.
+Result<std::optional<security::ScramCredential>> changed_credential(const meta::Image& image,
+                                                                    const std::string& user,
+                                                                    const CredentialChange& change) {
+  std::optional<security::ScramCredential> next;
+  if (!change.remove)
+    next = security::credential_of_salted_password(change.mechanism, change.salted_password, change.salt,
+                                                   change.iterations);
+  if (!change.rotates) return next;
+  TRY(meta::check_format_level(image.format_level(), meta::kFormatTeams));
+  const security::ScramCredential* present = image.scram_credential(user, change.mechanism);
+  if (present == nullptr) return Error(ErrorCode::resource_not_found, "The user has no password to keep.");
+  if (!next)
+    return std::optional(security::ScramCredential{present->salt, present->stored_key, present->server_key,
+                                                   present->iterations});
+  if (next->salt != present->salt || next->iterations != present->iterations)
+    return Error(ErrorCode::unacceptable_credential, "The password was changed meanwhile.");
+  if (next->stored_key == present->stored_key) return std::optional(*present);
+  if (present->has_old_password())
+    return Error(ErrorCode::policy_violation,
+                 "The user has two passwords already. Retire the old one first.");
+  next->old_stored_key = present->stored_key;
+  next->old_server_key = present->server_key;
+  return next;
+}
+
 // The user knows the secret of each token that it has requested, whoever the owner is.
 void remove_tokens_of(Draft& draft, const std::string& principal) {
   const auto tokens = draft.image().tokens();
@@ -109,21 +136,18 @@ Outcome change_user(Draft& draft, const Limits& limits, const std::string& user,
                     const std::vector<CredentialChange>& changes) {
   if (user.empty() || user.size() > limits.name_bytes)
     return {ErrorCode::unacceptable_credential, "The name of the user is empty or too long."};
-  std::set<security::ScramMechanism> seen;
+  std::vector<meta::ScramCredentialRecord> records;
   for (const CredentialChange& change : changes) {
-    if (!seen.insert(change.mechanism).second)
+    if (std::ranges::contains(records, change.mechanism, &meta::ScramCredentialRecord::mechanism))
       return {ErrorCode::duplicate_resource, "The request changes the same credential twice."};
     if (Outcome valid = check_credential_change(draft.image(), user, change); !valid.ok()) return valid;
+    const auto credential = changed_credential(draft.image(), user, change);
+    if (!credential.ok()) return Outcome::of(credential.error());
+    records.push_back({user, change.mechanism, *credential});
   }
   if (!draft.image().users().contains(user) && draft.image().users().size() >= limits.users_total)
     return beyond_limit("users", limits.users_total);
-  for (const CredentialChange& c : changes) {
-    meta::ScramCredentialRecord record{user, c.mechanism};
-    if (!c.remove)
-      record.credential =
-          security::credential_of_salted_password(c.mechanism, c.salted_password, c.salt, c.iterations);
-    draft.add(std::move(record));
-  }
+  for (meta::ScramCredentialRecord& record : records) draft.add(std::move(record));
   if (!draft.image().users().contains(user)) remove_tokens_of(draft, "User:" + user);
   return {};
 }
@@ -166,6 +190,12 @@ Decision<Outcomes> Controller::handle(const CreateAcls& request, Now) {
   return change_each(image_, limits_, request.acls, [&](Draft& draft, const security::Acl& acl) -> Outcome {
     if (draft.image().acls().contains(acl)) return {};
     if (const Status valid = security::check_new(acl); !valid.ok()) return Outcome::of(valid.error());
+    // A node of an earlier release would store the entry and ignore it, even if it denies.
+    if (!security::role_of(acl).empty()) {
+      if (const Status known = meta::check_format_level(image_.format_level(), meta::kFormatTeams);
+          !known.ok())
+        return Outcome::of(known.error());
+    }
     if (draft.image().acls().size() >= limits_.acls_total) return beyond_limit("ACLs", limits_.acls_total);
     draft.add(meta::AclRecord{acl});
     return {};

@@ -30,6 +30,8 @@ struct CredentialChange {
   int32_t iterations = 0;
   Bytes salt{};
   Bytes salted_password{};
+  /// A step of a rotation: a new password keeps the present one as the old password, and a removal removes only that.
+  bool rotates = false;
 };
 
 /// All changes of one user are made, or none (KIP-554). Errors: unacceptable_credential,

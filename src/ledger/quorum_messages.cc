@@ -371,6 +371,7 @@ Bytes encode(const ForwardRequest& m) {
   out.set_by_token(m.by_token);
   out.set_client_host(m.client_host);
   out.mutable_caller_addresses()->Add(m.caller_addresses.begin(), m.caller_addresses.end());
+  out.mutable_groups()->Add(m.groups.begin(), m.groups.end());
   out.set_api_version(m.api_version);
   out.set_client_id(m.client_id);
   out.set_listener(m.listener);
@@ -395,7 +396,8 @@ Result<ForwardRequest> decode_forward_request(ByteView bytes) {
                         in.by_token(),
                         in.client_host(),
                         checked,
-                        {in.caller_addresses().begin(), in.caller_addresses().end()}};
+                        {in.caller_addresses().begin(), in.caller_addresses().end()},
+                        {in.groups().begin(), in.groups().end()}};
 }
 
 Bytes encode(const ForwardReply& m) {

@@ -194,6 +194,7 @@ struct ForwardRequest {
   std::string client_host{};
   bool needs_authorizer = false;                // a node that does not check ACLs must refuse the request
   std::vector<std::string> caller_addresses{};  // see link::ConnectionContext
+  std::vector<std::string> groups{};            // see security::Principal
 };
 
 struct ForwardReply {

@@ -18,6 +18,8 @@ class ClientQuotas;
 
 namespace millrace::link {
 
+class ClientTraffic;
+
 struct ConnectionContext {
   uint64_t id = 0;
   io::Loop* loop = nullptr;
@@ -29,6 +31,8 @@ struct ConnectionContext {
   std::vector<std::string> caller_addresses;
   /// Set by TLS or SASL before the service gets any request but ApiVersions. Its text never changes afterwards.
   security::Principal principal;
+  bool has_old_password = false;                     // the password of the login is being rotated out
+  std::shared_ptr<ClientTraffic> traffic;            // null for a request without a connection
   std::shared_ptr<security::Authorizer> authorizer;  // null until ACLs are first checked for this connection
   std::shared_ptr<const security::ClientQuotas> quotas;  // null until the cluster has quotas
   int64_t throttled_until_ms = 0;  // on the monotonic clock; 0 if the connection was never throttled

@@ -11,6 +11,8 @@ namespace {
 constexpr int64_t kSweepMs = 5'000;
 // How often connections that wait for memory check for it: it is polled because other loops free memory, too.
 constexpr int64_t kMemoryMs = 5;
+constexpr int64_t kCountedTopicsMax = 100'000;  // beyond those that each connection can count by itself
+constexpr size_t kClosedProducersMax = 1'000;
 constexpr uint64_t kFull = UINT64_MAX;  // complaint kinds that no connection uses
 constexpr uint64_t kMemoryFull = UINT64_MAX - 1;
 constexpr uint64_t kHoldsUp = UINT64_MAX - 2;
@@ -25,7 +27,8 @@ ConnectionSet::ConnectionSet(io::Loop& loop, size_t loop_index, const io::Clock&
       service_(service),
       limits_(limits),
       connections_max_(connections_max),
-      trace_(std::move(trace)) {}
+      trace_(std::move(trace)),
+      counted_topics_(std::make_shared<std::atomic<int64_t>>(kCountedTopicsMax)) {}
 
 void ConnectionSet::add(const std::string& listener, std::unique_ptr<io::Stream> stream,
                         RequestMemory* memory) {
@@ -53,6 +56,7 @@ void ConnectionSet::on_verdict(const std::shared_ptr<ConnectionContext>& context
     complain(*context, delay_ms.error().message + " is reached", kFull);
     return stream->close(false);
   }
+  context->traffic = std::make_shared<ClientTraffic>(counted_topics_, now_ms());
   auto connection = std::make_shared<ServerConnection>(*this, context, std::move(stream), memory);
   connections_.emplace(context->id, connection);
   LoginGate* gate = nullptr;
@@ -79,6 +83,9 @@ void ConnectionSet::sweep() {
     }
   }
   for (const auto& c : silent) c->close(false);
+  while (!closed_producers_.empty() &&
+         now - closed_producers_.front().traffic->request_ms() >= ClientTraffic::kTopicKeptMs)
+    closed_producers_.pop_front();
   if (!closing_) loop_.call_after(kSweepMs, [this] { sweep(); });
 }
 
@@ -98,6 +105,13 @@ void ConnectionSet::close_all(bool flush) {
 
 void ConnectionSet::forget(ServerConnection& connection) {
   service_.on_connection_closed(connection.context());
+  if (std::ranges::any_of(connection.context().traffic->topics(), &ClientTraffic::Topic::produces)) {
+    if (closed_producers_.size() == kClosedProducersMax) closed_producers_.pop_front();
+    ConnectionContext& kept = closed_producers_.emplace_back(connection.context());
+    kept.authorizer = nullptr;
+    kept.quotas = nullptr;
+    kept.principal.groups = std::vector<std::string>();
+  }
   connections_.erase(connection.context().id);
 }
 

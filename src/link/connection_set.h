@@ -2,6 +2,7 @@
 // and closes all at shutdown.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -12,6 +13,7 @@
 #include "base/monitoring/trace_limits.h"
 #include "io/clock.h"
 #include "io/loop.h"
+#include "link/client_traffic.h"
 #include "link/server_connection.h"
 #include "security/acls/audit_log.h"
 
@@ -37,6 +39,9 @@ class ConnectionSet {
   /// Closes the connections whose user or delegation token is gone. On the loop.
   void close_revoked();
   size_t size() const { return connections_.size(); }
+  const std::map<uint64_t, std::shared_ptr<ServerConnection>>& open() const { return connections_; }
+  /// The last connections that have produced records and are closed. Some programs connect for each record.
+  const std::deque<ConnectionContext>& closed_producers() const { return closed_producers_; }
 
   // For ServerConnection.
   void forget(ServerConnection& connection);
@@ -72,6 +77,8 @@ class ConnectionSet {
   std::map<uint64_t, std::shared_ptr<ServerConnection>> connections_;
   std::map<uint64_t, std::unique_ptr<io::Stream>> undecided_;  // wait for Service::admit()
   std::vector<Waiting> waiting_;                               // for memory
+  std::deque<ConnectionContext> closed_producers_;
+  const ClientTraffic::Supply counted_topics_;
   uint64_t next_id_ = 1;
   bool closing_ = false;
 };

@@ -39,6 +39,7 @@ bool may_answer_much(wire::ApiKey api) {
     case wire::ApiKey::list_groups:
     case wire::ApiKey::share_group_describe:
     case wire::ApiKey::describe_share_group_offsets:
+    case wire::ApiKey::connections:
     case wire::ApiKey::describe_acls:
     case wire::ApiKey::delete_acls:
     case wire::ApiKey::describe_client_quotas:
@@ -216,6 +217,9 @@ bool ServerConnection::accept_frame(MutableByteView frame) {
   request.header = std::move(*header);
   request.body = content.subspan(reader.position());
   const wire::ApiKey api = wire::api_key(request.header);
+  const std::optional<std::string>& client_id = request.header.client_id;
+  context_->traffic->on_request(client_id ? std::string_view(*client_id) : std::string_view(),
+                                last_active_ms_);
   slots_.emplace_back().large = may_answer_much(api);
   if (slots_.back().large) ++large_waiting_;
   // The bytes stay in the receive buffer, and are counted, until on_request() returns.

@@ -138,7 +138,9 @@ void ServerLogin::advance(ByteView token) {
 void ServerLogin::on_step(security::SaslStep step) {
   using Kind = security::SaslStep::Kind;
   if (ended_) return;
-  if (step.kind == Kind::success && logged_in_ && step.principal != context_.principal)
+  if (step.kind == Kind::success && logged_in_ &&
+      (step.principal.text != context_.principal.text ||
+       step.principal.by_token != context_.principal.by_token))
     step = {.reason = "re-authentication as another principal"};
   switch (step.kind) {
     case Kind::challenge:
@@ -188,9 +190,14 @@ void ServerLogin::check_revoked() {
     if (!is_stored_user(revocable_name_)) return drop("the user was deleted");
     // The connection closes at its next request, so a user who changes its own password still gets the response.
     const std::vector<security::ScramCredential> present = stored_passwords();
-    if (!std::ranges::all_of(passwords_,
-                             [&](const auto& old) { return std::ranges::contains(present, old); }))
-      session_end_ms_ = gate_.clock_.now().mono_ms;
+    context_.has_old_password = false;
+    for (const Bytes& key : password_keys_) {
+      if (std::ranges::contains(present, key, &security::ScramCredential::old_stored_key)) {
+        context_.has_old_password = true;
+      } else if (!std::ranges::contains(present, key, &security::ScramCredential::stored_key)) {
+        session_end_ms_ = gate_.clock_.now().mono_ms;
+      }
+    }
     return;
   }
   const auto token = gate_.credentials_->token(revocable_name_);
@@ -206,7 +213,12 @@ void ServerLogin::succeed(const security::SaslStep& step) {
       mechanism_->mechanism == security::SaslMechanism::plain || scram_of(mechanism_->mechanism).has_value();
   const bool is_configured = mechanism_->plain_users.contains(name) || mechanism_->scram_users.contains(name);
   revocable_name_ = has_password && (!is_configured || is_stored_user(name)) ? name : "";
-  if (!revocable_name_.empty()) passwords_ = stored_passwords();
+  password_keys_.clear();
+  for (const security::ScramCredential& stored : stored_passwords()) {
+    if (!step.by_old_password || stored.has_old_password())
+      password_keys_.push_back(step.by_old_password ? stored.old_stored_key : stored.stored_key);
+  }
+  if (step.by_old_password && password_keys_.empty()) return drop("the old password was retired");
   const Now now = gate_.clock_.now();
   // Java clients convert the session lifetime to nanoseconds, which must not overflow.
   constexpr int64_t kSessionMsMax = int64_t{10} * 365 * 86'400'000;
@@ -217,6 +229,8 @@ void ServerLogin::succeed(const security::SaslStep& step) {
   session_end_ms_ = session_ms > 0 ? now.mono_ms + session_ms : kNoDeadline;
   if (logged_in_) {
     gate_.renewed_.add();
+    context_.principal.groups = step.principal.groups;
+    context_.authorizer = nullptr;
   } else {
     logged_in_ = true;
     context_.principal = step.principal;

@@ -29,7 +29,7 @@ class ServerLogin final : public std::enable_shared_from_this<ServerLogin> {
   void drop(std::string_view reason);
 
   /// Closes the connection if its user was deleted or its token was removed, and ends the session no later than the token.
-  /// A changed password also ends the session.
+  /// The session also ends when its password no longer applies.
   void check_revoked();
 
   /// True: the request is for the service. Otherwise it has been handled here.
@@ -76,7 +76,7 @@ class ServerLogin final : public std::enable_shared_from_this<ServerLogin> {
   int16_t version_ = 0;
 
   std::string revocable_name_;  // the stored user or the token that has logged in; empty for other logins
-  std::vector<security::ScramCredential> passwords_;  // stored_passwords() at the login
+  std::vector<Bytes> password_keys_;  // the stored keys of the password that has logged in
   io::TimerId deadline_ = 0;
   int64_t session_end_ms_ = kNoDeadline;  // monotonic clock
   int api_versions_requests_ = 0;

@@ -1097,6 +1097,12 @@ constexpr OptionDef kListedOptions[] = {
     {.name = "sasl.oauthbearer.expected.issuer",
      .type = ConfigType::string,
      .doc = "A token must have this value in its claim iss. Required for OAUTHBEARER."},
+    {.name = "sasl.oauthbearer.groups.claim.name",
+     .type = ConfigType::string,
+     .default_value = "groups",
+     .doc =
+         "The claim of a token that lists the user's groups, to which roles can be assigned. Dots lead to a "
+         "nested claim, as in realm_access.roles."},
     {.name = "sasl.oauthbearer.jwks.endpoint.ca.location",
      .type = ConfigType::string,
      .doc = "PEM file with the authorities that are trusted for the JWKS URL. Unset: the system's."},

@@ -14,6 +14,7 @@ inline constexpr int16_t kFormatFirst = 0;
 inline constexpr int16_t kFormatSecurity = 1;   // adds ACLs, SCRAM credentials, delegation tokens and quotas
 inline constexpr int16_t kFormatTiering = 2;    // adds tiered storage, backups and mirrors
 inline constexpr int16_t kFormatTimelines = 3;  // adds timelines, loans and the age of a backup
+inline constexpr int16_t kFormatTeams = 3;      // adds roles, second passwords and delayed delivery
 inline constexpr int16_t kFormatLatest = kFormatTimelines;
 
 }  // namespace millrace::meta

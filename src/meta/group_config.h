@@ -41,6 +41,8 @@ struct ShareGroupConfig {
   bool renew_enabled = true;
   std::string dead_letter_topic{};  // empty: the default topic
   bool dead_letter_copies_record = false;
+  int64_t redelivery_delay_ms = 0;
+  int64_t redelivery_delay_max_ms = 0;
 };
 ShareGroupConfig share_group_config(const ConfigView& view, std::string_view group);
 

@@ -26,6 +26,9 @@ Error from_newer_release(int64_t level) {
 }
 
 int16_t level_of(const Record& record) {
+  if (const auto* r = std::get_if<ScramCredentialRecord>(&record);
+      r && r->credential && r->credential->has_old_password())
+    return kFormatTeams;
   return std::visit([]<class Kind>(const Kind&) { return Kind::kLevel; }, record);
 }
 
@@ -359,6 +362,8 @@ void put_record(const ScramCredentialRecord& in, pb::Record& out) {
   m.set_salt(std::string(as_text(in.credential->salt)));
   m.set_stored_key(std::string(as_text(in.credential->stored_key)));
   m.set_server_key(std::string(as_text(in.credential->server_key)));
+  m.set_old_stored_key(std::string(as_text(in.credential->old_stored_key)));
+  m.set_old_server_key(std::string(as_text(in.credential->old_server_key)));
 }
 
 Result<Record> get_record(const pb::ScramCredential& in) {
@@ -366,8 +371,9 @@ Result<Record> get_record(const pb::ScramCredential& in) {
   r.user = in.user();
   TRY(enum_from_pb(in.mechanism(), r.mechanism));
   if (in.has_iterations()) {
-    r.credential = security::ScramCredential{to_bytes(in.salt()), to_bytes(in.stored_key()),
-                                             to_bytes(in.server_key()), in.iterations()};
+    r.credential = security::ScramCredential{to_bytes(in.salt()),           to_bytes(in.stored_key()),
+                                             to_bytes(in.server_key()),     in.iterations(),
+                                             to_bytes(in.old_stored_key()), to_bytes(in.old_server_key())};
   }
   return Record(std::move(r));
 }

@@ -41,6 +41,7 @@ struct TopicConfig {
     TopicCompression compression = TopicCompression::producer;
     int32_t compression_level = 0;  // of `compression`; 0 if it has no levels
     bool open_compressed = true;    // validation=standard; false: validation=checksum
+    bool has_delivery_times = true;
 
     bool operator==(const Validation&) const = default;
   };

@@ -40,6 +40,8 @@ struct ValidationRules {
   bool open_compressed = true;
   size_t inflated_max = kInflatedMaxDefault;
   int16_t produce_version = INT16_MAX;  // version of the Produce request; zstd needs at least 7
+  bool has_delivery_times = true;       // the header deliver-at is checked (delivery_time.h)
+  int64_t retention_ms = -1;            // how long a record is kept after its timestamp; negative: no limit
 };
 
 /// Why one record was refused: `batch_index` counts from 0 within the batch (produce v8, KIP-467).

@@ -4,6 +4,7 @@
 #include "broker/fetch/region_payload.h"
 #include "broker/request/leader_hints.h"
 #include "broker/request/throttling.h"
+#include "link/client_traffic.h"
 #include "partition/replication/replication_throttle.h"
 #include "wire/messages/fetch.h"
 
@@ -76,6 +77,14 @@ Bytes tiered_producers_for(FetchEntry& e, size_t& bytes_in_response) {
   return {};
 }
 
+void count_fetched(const FetchState& fetch, const FetchEntry& e) {
+  e.partition->traffic().fetched_bytes.add(e.found.bytes);
+  const meta::Topic* topic = fetch.topics[e.topic].known;
+  if (link::ClientTraffic* traffic = fetch.call.connection().traffic.get();
+      traffic != nullptr && topic != nullptr)
+    traffic->on_fetched(topic->id, e.found.bytes);
+}
+
 void attach(FetchEntry& e, FetchReply::PartitionData& p) {
   Payload out;
   out.append(std::move(e.verified));
@@ -117,7 +126,7 @@ void respond(FetchState& fetch) {
     if (fetch.session) remember(fetch, e);
     if (e.throttled) fetch.call.broker().leader_throttle().take(e.found.bytes, fetch.call.now().mono_ms);
     if (e.error == ErrorCode::none) {
-      if (fetch.replica < 0 && e.found.bytes > 0) e.partition->traffic().fetched_bytes.add(e.found.bytes);
+      if (fetch.replica < 0 && e.found.bytes > 0) count_fetched(fetch, e);
       attach(e, p);
     } else {
       fetch.call.loop_state().metrics.fetch_rejected->add();

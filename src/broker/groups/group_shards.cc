@@ -45,7 +45,7 @@ group::ClientContext group_context(const Call& call) {
   c.fresh_uuid = call.broker().environment().random->uuid();
   if (call.checks_acls() && call.api().key == wire::ApiKey::consumer_group_heartbeat) {
     security::Authorizer own(call.broker().config().authorizer, call.principal().text,
-                             acl_hosts(call.connection()));
+                             acl_hosts(call.connection()), call.principal().groups);
     c.may_describe = [own](const meta::Image& image, std::string_view topic) mutable {
       return (own.permitted(image.acls(), Resource::topic(topic)) & security::bit_of(Operation::describe)) !=
              0;

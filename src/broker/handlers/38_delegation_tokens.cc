@@ -49,6 +49,18 @@ void put_token_principals(const DelegationToken& token, Item& item) {
   split_principal(token.requester, item.token_requester_principal_type, item.token_requester_principal_name);
 }
 
+// A login with a token has no groups, so it would escape what the roles of the owner's groups deny.
+bool is_restricted_by_groups(const Call& call) {
+  const security::AclSet& acls = call.view().image->acls();
+  const security::AclSet::Roles own = acls.roles_of(call.principal().text);
+  const security::AclSet::Roles all = acls.roles_of(call.principal().text, call.principal().groups);
+  return all != own && std::ranges::any_of(acls.matching({.permission = security::Permission::deny}),
+                                           [&](const security::Acl& acl) {
+                                             return std::ranges::binary_search(all, acl.principal) &&
+                                                    !std::ranges::binary_search(own, acl.principal);
+                                           });
+}
+
 // Fills in all but the times. The owner and the requester are also set if the request is refused.
 Status prepare_token(const Call& call, const wire::CreateDelegationTokenRequest& request,
                      DelegationToken& token) {
@@ -61,6 +73,9 @@ Status prepare_token(const Call& call, const wire::CreateDelegationTokenRequest&
   if (token.owner != token.requester &&
       !call.may(Operation::create_tokens, {security::ResourceType::user, token.owner}))
     return Error(ErrorCode::delegation_token_authorization_failed, "needs CREATE_TOKENS on the owner");
+  if (token.owner == token.requester && is_restricted_by_groups(call))
+    return Error(ErrorCode::delegation_token_authorization_failed,
+                 "a role of the user's groups has DENY entries");
   for (const auto& r : request.renewers) {
     TRY_ASSIGN(std::string renewer, token_principal(r.principal_type, r.principal_name));
     token.renewers.push_back(std::move(renewer));
@@ -87,7 +102,9 @@ void change_token_expiry(Call& call, control::ChangeTokenExpiry::Kind kind, Byte
     response.expiry_timestamp_ms = response.error_code == 0 ? reply->token.expiry_ms : -1;
     return response;
   };
-  const Status admitted = admit_token_request(call);
+  Status admitted = admit_token_request(call);
+  if (admitted.ok() && kind == control::ChangeTokenExpiry::Kind::renew && is_restricted_by_groups(call))
+    admitted = ErrorCode::delegation_token_authorization_failed;
   control::ChangeTokenExpiry ask{kind, admitted.ok() ? token_fingerprint(hmac) : Bytes(),
                                  call.principal().text, period_ms};
   change_security(call, admitted, std::move(ask), respond);

@@ -1,5 +1,5 @@
 // DescribeUserScramCredentials (50) and AlterUserScramCredentials (51), version 0 (KIP-554). No response
-// contains a salt or a key.
+// contains a key.
 #include "broker/handlers/security_change.h"
 #include "wire/messages/alter_user_scram_credentials.h"
 #include "wire/messages/describe_user_scram_credentials.h"
@@ -13,6 +13,7 @@ void handle(Call call, wire::DescribeUserScramCredentialsRequest& request) {
   put_outcome(control::Outcome::of(allowed), response);
   if (!allowed.ok()) return call.reply(response);
   const auto& users = call.view().image->users();
+  const bool rotates = request.asks_for_rotation && call.view().image->format_level() >= meta::kFormatTeams;
   std::map<std::string_view, size_t> mentions;
   if (request.users) {
     for (const auto& user : *request.users) ++mentions[user.name];
@@ -30,7 +31,9 @@ void handle(Call call, wire::DescribeUserScramCredentialsRequest& request) {
     } else {
       put_outcome({}, result);
       for (const auto& [mechanism, credential] : **user)
-        result.credential_infos.push_back({static_cast<int8_t>(mechanism), credential.iterations});
+        result.credential_infos.push_back({static_cast<int8_t>(mechanism), credential.iterations,
+                                           rotates ? credential.salt : Bytes(),
+                                           rotates && credential.has_old_password()});
     }
   }
   call.reply(response);
@@ -39,24 +42,29 @@ void handle(Call call, wire::DescribeUserScramCredentialsRequest& request) {
 void handle(Call call, wire::AlterUserScramCredentialsRequest& request) {
   control::AlterCredentials ask;
   for (const auto& d : request.deletions)
-    ask.users[d.name].push_back(
-        {.mechanism = static_cast<security::ScramMechanism>(d.mechanism), .remove = true});
+    ask.users[d.name].push_back({.mechanism = static_cast<security::ScramMechanism>(d.mechanism),
+                                 .remove = true,
+                                 .rotates = d.rotates});
   for (auto& u : request.upsertions) {
     ask.users[u.name].push_back({.mechanism = static_cast<security::ScramMechanism>(u.mechanism),
                                  .iterations = u.iterations,
                                  .salt = std::move(u.salt),
-                                 .salted_password = std::move(u.salted_password)});
+                                 .salted_password = std::move(u.salted_password),
+                                 .rotates = u.rotates});
   }
-  std::map<std::string, bool> only_deletes;  // by user
-  for (const auto& [user, changes] : ask.users) only_deletes[user] = changes.back().remove;
-  auto respond = [users = std::move(only_deletes)](const Call& answered,
-                                                   const Result<control::Outcomes>& reply) {
+  std::map<std::string, const char*> subjects;  // of the audit log, by user
+  for (const auto& [user, changes] : ask.users) {
+    const control::CredentialChange& last = changes.back();
+    subjects[user] = last.rotates ? (last.remove ? "retired password of user " : "second password of user ")
+                                  : (last.remove ? "deleted credential of user " : "user ");
+  }
+  auto respond = [users = std::move(subjects)](const Call& answered, const Result<control::Outcomes>& reply) {
     wire::AlterUserScramCredentialsResponse response;
-    for (const auto& [user, deletes] : users) {
+    for (const auto& [user, subject] : users) {
       const control::Outcome outcome = outcome_at(reply, response.results.size());
       response.results.emplace_back().user = user;
       put_outcome(outcome, response.results.back());
-      answered.audit((deletes ? "deleted credential of user " : "user ") + user, outcome.error);
+      answered.audit(subject + user, outcome.error);
     }
     return response;
   };

@@ -13,6 +13,7 @@
 #include "broker/shares/share_request.h"
 #include "control/features.h"
 #include "group/limits.h"
+#include "link/client_traffic.h"
 #include "wire/messages/share_acknowledge.h"
 #include "wire/messages/share_fetch.h"
 
@@ -70,6 +71,8 @@ void reply_share(Call& call, ShareResponse response) {
       record_bytes += result.delivery.records.size();
       if (const PartitionRef* source = call.view().partition(at.topic_id, at.partition))
         (*source)->traffic().fetched_bytes.add(result.delivery.records.size());
+      if (call.connection().traffic && !result.delivery.records.empty())
+        call.connection().traffic->on_fetched(at.topic_id, result.delivery.records.size());
       p.records = wire::Records(std::move(result.delivery.records));
     }
     p.current_leader = {kNoBroker.v, kNoLeaderEpoch.v};

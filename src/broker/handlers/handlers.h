@@ -18,6 +18,7 @@ struct AlterUserScramCredentialsRequest;
 struct ApiVersionsRequest;
 struct ApiVersionsResponse;
 struct BackupRequest;
+struct ConnectionsRequest;
 struct ConsumerGroupDescribeRequest;
 struct ConsumerGroupHeartbeatRequest;
 struct CreateAclsRequest;
@@ -169,6 +170,7 @@ void handle(Call call, wire::AlterPartitionReassignmentsRequest& request);
 void handle(Call call, wire::ElectLeadersRequest& request);
 void handle(Call call, wire::BackupRequest& request);
 void handle(Call call, wire::MirrorRequest& request);
+void handle(Call call, wire::ConnectionsRequest& request);
 
 /// The reply to an ApiVersions request of an unknown version; it is sent in the v0 layout.
 wire::ApiVersionsResponse unsupported_api_versions();

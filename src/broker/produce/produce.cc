@@ -7,6 +7,7 @@
 #include "broker/request/handler_context.h"
 #include "broker/request/internal_topics.h"
 #include "broker/request/leader_hints.h"
+#include "link/client_traffic.h"
 
 namespace millrace::broker {
 namespace {
@@ -76,7 +77,7 @@ const meta::Topic* Produce::add_topic(wire::ProduceRequest::TopicProduceData& to
   const meta::Topic* known = produced_topic(call_, topic.name, topic.topic_id);
   ProduceReply::TopicProduceResponse& t = response_.responses.emplace_back();
   t.name = std::move(topic.name);
-  t.topic_id = topic.topic_id;
+  t.topic_id = known != nullptr ? known->id : topic.topic_id;
   // With topic ids the name is not sent. Leader hints are looked up by it.
   if (known != nullptr && t.name.empty()) t.name = known->name;
   t.partition_responses.reserve(topic.partition_data.size());
@@ -230,6 +231,8 @@ void Produce::on_append(const ProducedBatch& batch, const PartitionRef& partitio
   metrics.records_in->add(batch.records);
   partition->traffic().produced_bytes.add(batch.bytes);
   partition->traffic().produced_records.add(batch.records);
+  if (link::ClientTraffic* traffic = call_.connection().traffic.get())
+    traffic->on_produced(response_.responses[tag >> 32].topic_id, batch.bytes, batch.records);
   if (appended->throttle_ms > 0) call_.throttle(appended->throttle_ms);
   r.base_offset = appended->base_offset.v;
   // Only a topic with LogAppendTime reports the time.

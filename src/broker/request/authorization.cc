@@ -11,8 +11,8 @@ namespace {
 // Null for the broker's requests to itself, which may do everything.
 [[gnu::cold]] security::Authorizer* make_authorizer(const LoopState& state, link::ConnectionContext& client) {
   if (client.listener == kOwnListener) return nullptr;
-  client.authorizer = std::make_shared<security::Authorizer>(state.broker.config().authorizer,
-                                                             client.principal.text, acl_hosts(client));
+  client.authorizer = std::make_shared<security::Authorizer>(
+      state.broker.config().authorizer, client.principal.text, acl_hosts(client), client.principal.groups);
   return client.authorizer.get();
 }
 

@@ -19,6 +19,10 @@
 #include "security/acls/audit_log.h"
 #include "wire/api_key.h"
 
+namespace millrace::link {
+class ConnectionSet;
+}
+
 namespace millrace::broker {
 
 class AppendQueue;
@@ -32,11 +36,11 @@ class ShareStateChannel;
 class TxnProduces;
 
 inline constexpr size_t kKafkaApiSlots = 96;  // every Kafka api key is below this
-inline constexpr size_t kApiSlots = kKafkaApiSlots + 2;
+inline constexpr size_t kApiSlots = kKafkaApiSlots + 3;
 
 /// Whether only Millrace has this API for clients.
 constexpr bool is_own_api(wire::ApiKey key) {
-  return key == wire::ApiKey::backup || key == wire::ApiKey::mirror;
+  return key == wire::ApiKey::backup || key == wire::ApiKey::mirror || key == wire::ApiKey::connections;
 }
 /// The place of an API in tables. Millrace's own ones come after Kafka's.
 constexpr size_t slot_of(wire::ApiKey key) {
@@ -126,7 +130,8 @@ struct LoopState {
   std::shared_ptr<ClientSubscriptions> client_subscriptions{};  // null until a client asks for its own
   std::shared_ptr<TxnProduces> txn_produces{};  // null until the first transactional produce request
   std::function<void()> on_logins_changed{};
-  std::shared_ptr<Mirrors> mirrors{};  // the same object on all loops
+  std::shared_ptr<Mirrors> mirrors{};          // the same object on all loops
+  link::ConnectionSet* connections = nullptr;  // null for a broker without listeners
 };
 
 }  // namespace millrace::broker

@@ -110,6 +110,7 @@ struct MetadataRecordJson {
               {"user", r.user},
               {"mechanism", security::name_of(r.mechanism)}};
     if (r.credential) j["iterations"] = r.credential->iterations;
+    if (r.credential && r.credential->has_old_password()) j["has_old_password"] = true;
     return j;
   }
   Json operator()(const meta::TokenRecord& r) const {

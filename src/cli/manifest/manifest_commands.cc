@@ -19,11 +19,10 @@ struct ManifestSection {
 };
 
 /// Each may depend on those before it, so creations have this order, and deletions the opposite one.
-constexpr ManifestSection kManifestSections[] = {{"topics", export_topics, plan_topics},
-                                                 {"acls", export_acls, plan_acls},
-                                                 {"quotas", export_quotas, plan_quotas},
-                                                 {"schemas", export_schemas, plan_schemas},
-                                                 {"connectors", export_connectors, plan_connectors}};
+constexpr ManifestSection kManifestSections[] = {
+    {"topics", export_topics, plan_topics},    {"acls", export_acls, plan_acls},
+    {"roles", export_roles, plan_roles},       {"quotas", export_quotas, plan_quotas},
+    {"schemas", export_schemas, plan_schemas}, {"connectors", export_connectors, plan_connectors}};
 
 Result<Json> read_manifest(const ApplyManifest& options) {
   TRY_ASSIGN(const std::string text, io::read_text_file(options.file));
@@ -31,7 +30,7 @@ Result<Json> read_manifest(const ApplyManifest& options) {
   // As in compose files, such sections hold anchors.
   for (auto section = manifest.begin(); manifest.is_object() && section != manifest.end();)
     section = section.key().starts_with("x-") ? manifest.erase(section) : std::next(section);
-  TRY(check_fields(manifest, {}, {"acls", "quotas"}, {"topics", "schemas", "connectors"}));
+  TRY(check_fields(manifest, {}, {"acls", "quotas"}, {"topics", "roles", "schemas", "connectors"}));
   for (const std::string& pruned : options.prune) {
     const std::string section = pruned == "topic-configs" ? "topics" : pruned;
     if (!manifest.contains(section))

@@ -5,11 +5,11 @@
 namespace millrace::cli {
 
 void add_manifest(CommandTable& table) {
-  std::vector<std::string> sections = {"topics", "acls", "quotas", "schemas", "connectors"};
+  std::vector<std::string> sections = {"topics", "acls", "roles", "quotas", "schemas", "connectors"};
   auto& exported = table.make_options<ExportManifest>();
-  CLI::App* e = table.broker_command(table.app(), "export",
-                                     "Print topics, ACLs, quotas, schemas and connectors as a file for apply",
-                                     exported);
+  CLI::App* e = table.broker_command(
+      table.app(), "export", "Print topics, ACLs, roles, quotas, schemas and connectors as a file for apply",
+      exported);
   add_repeated(e, "--only", exported.only, "Print only this section")
       ->delimiter(',')
       ->check(CLI::IsMember(sections));
@@ -18,7 +18,7 @@ void add_manifest(CommandTable& table) {
   sections.emplace_back("topic-configs");
   auto& applied = table.make_options<ApplyManifest>();
   CLI::App* a = table.broker_command(
-      table.app(), "apply", "Make topics, ACLs, quotas, schemas and connectors match a file", applied);
+      table.app(), "apply", "Make topics, ACLs, roles, quotas, schemas and connectors match a file", applied);
   a->add_option("-f,--file", applied.file, "A YAML or JSON file, as export prints it")
       ->required()
       ->type_name("FILE");

@@ -4,9 +4,11 @@
 
 #include <functional>
 #include <initializer_list>
+#include <set>
 
 #include "cli/manifest/manifest_commands.h"
 #include "cli/output/json.h"
+#include "security/acls/acl.h"
 
 namespace millrace::cli {
 
@@ -23,6 +25,8 @@ struct ManifestPlan {
   const CommandContext& context;
   const ApplyManifest& options;
   std::vector<PlannedChange> changes{};
+  /// By action: the ACLs of the sections `acls` and `roles` that are not sent yet.
+  std::map<std::string, std::shared_ptr<std::set<security::Acl>>> unsent_acls{};
 
   bool prunes(std::string_view what) const;
 };
@@ -31,6 +35,8 @@ Result<Json> export_topics(Session& session, const CommandContext& context);
 Status plan_topics(const Json& section, ManifestPlan& plan);
 Result<Json> export_acls(Session& session, const CommandContext& context);
 Status plan_acls(const Json& section, ManifestPlan& plan);
+Result<Json> export_roles(Session& session, const CommandContext& context);
+Status plan_roles(const Json& section, ManifestPlan& plan);
 Result<Json> export_quotas(Session& session, const CommandContext& context);
 Status plan_quotas(const Json& section, ManifestPlan& plan);
 Result<Json> export_schemas(Session& session, const CommandContext& context);

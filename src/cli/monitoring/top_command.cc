@@ -7,6 +7,7 @@
 #include "cli/monitoring/monitoring_commands.h"
 #include "cli/output/json.h"
 #include "client/admin/cluster_state.h"
+#include "client/admin/connections.h"
 #include "client/admin/reports.h"
 
 namespace millrace::cli {
@@ -113,6 +114,20 @@ Table top_topics(const MetricsPage& now, const MetricsPage& rates, size_t rows) 
   return table;
 }
 
+Table top_producers(const std::vector<client::ClientConnections::Entry>& producers) {
+  Table table({{"topic", "TOPIC"},
+               {"principal", "PRODUCER"},
+               {"client_id", "CLIENT ID"},
+               {"connections", "CONNS"},
+               {"records_per_s", "RECORDS/s"},
+               {"in_kib_per_s", "IN KiB/s"}});
+  for (const auto& p : producers) {
+    table.add({p.topics[0].name, p.principal, p.client_id, int64_t{p.connections},
+               whole_number(p.topics[0].produced_record_rate), whole_number(p.produced_byte_rate / 1024)});
+  }
+  return table;
+}
+
 Table top_requests(const MetricsPage& rates, size_t rows) {
   Table table({{"api", "API"},
                {"requests_per_s", "REQ/s"},
@@ -147,8 +162,8 @@ Table top_groups(const MetricsPage& now, size_t rows) {
   return table;
 }
 
-std::string top_screen(const BrokerReadings& before, const BrokerReadings& after, size_t rows,
-                       int64_t wall_ms, Output output) {
+std::string top_screen(const BrokerReadings& before, const BrokerReadings& after, const Table& producers,
+                       size_t rows, int64_t wall_ms, Output output) {
   std::string text = utc_time(wall_ms) + "\n";
   Json json = Json::object();
   json["time_ms"] = wall_ms;
@@ -160,6 +175,7 @@ std::string top_screen(const BrokerReadings& before, const BrokerReadings& after
   MetricsPage rates;
   show("brokers", top_brokers(before, after, now, rates));
   show("topics", top_topics(now, rates, rows));
+  show("producers", producers);
   show("groups", top_groups(now, rows));
   show("requests", top_requests(rates, rows));
   return output == Output::json ? render_json_line(json) : text;
@@ -173,7 +189,11 @@ Status show_top(const Top& options, const CommandContext& context) {
   for (int64_t shown = 0; live || shown < std::max(options.count, 1); ++shown) {
     TRY(session->pause(static_cast<int64_t>(options.interval_s * 1000)));
     TRY_ASSIGN(BrokerReadings after, read_all_metrics(*session));
-    TRY(print(clear + top_screen(before, after, static_cast<size_t>(options.rows), session->wall_ms(),
+    const auto producers = client::describe_producing_clients(*session, "", options.rows);
+    if (producers.code() == ErrorCode::cancelled) return producers.error();
+    const Table table =
+        top_producers(producers.ok() ? producers->entries : client::ClientConnections().entries);
+    TRY(print(clear + top_screen(before, after, table, static_cast<size_t>(options.rows), session->wall_ms(),
                                  context.output)));
     before = std::move(after);
   }

@@ -8,6 +8,7 @@
 #include "cli/output/table.h"
 #include "client/admin/acls.h"
 #include "security/acls/new_acl.h"
+#include "security/acls/roles.h"
 
 namespace millrace::cli {
 namespace {
@@ -58,9 +59,16 @@ Result<std::vector<AclFilter>> chosen_resources(const AclCommand& o) {
 
 Result<std::vector<AclFilter>> chosen_filters(const AclCommand& o) {
   TRY_ASSIGN(std::vector<AclFilter> resources, chosen_resources(o));
-  if (o.action == AclCommand::Action::add && (o.users.empty() || resources.empty()))
-    return Error(ErrorCode::invalid_argument, "specify --user and a resource, such as --topic");
-  if (o.action == AclCommand::Action::remove && o.users.empty() && resources.empty())
+  std::vector<std::string> principals;
+  for (const std::string& user : o.users) {
+    TRY_ASSIGN(principals.emplace_back(), security::principal_of_user(user));
+  }
+  for (const std::string& role : o.roles) principals.push_back(security::principal_of_role(role));
+  if (o.action == AclCommand::Action::add && (principals.empty() || resources.empty()))
+    return Error(ErrorCode::invalid_argument, o.roles.empty()
+                                                  ? "specify --user and a resource, such as --topic"
+                                                  : "specify a resource, such as --topic");
+  if (o.action == AclCommand::Action::remove && principals.empty() && resources.empty())
     return Error(ErrorCode::invalid_argument, "specify --user or a resource, such as --topic");
   if (resources.empty())
     resources.push_back({.pattern_type = o.prefix ? PatternType::prefixed : PatternType::any});
@@ -73,10 +81,8 @@ Result<std::vector<AclFilter>> chosen_filters(const AclCommand& o) {
     TRY_ASSIGN(const std::set<AclOperation> operations, chosen_operations(o, filter.resource_type));
     for (const AclOperation operation : operations) {
       filter.operation = operation;
-      if (o.users.empty()) out.push_back(filter);
-      for (const std::string& user : o.users) {
-        TRY_ASSIGN(out.emplace_back(filter).principal, security::principal_of_user(user));
-      }
+      if (principals.empty()) out.push_back(filter);
+      for (const std::string& principal : principals) out.emplace_back(filter).principal = principal;
     }
   }
   return out;
@@ -142,6 +148,10 @@ Status execute(const AclCommand& options, const CommandContext& context) {
     return remove_acls(*session, filters, options.yes);
   };
   TRY_ASSIGN(const std::set<Acl> acls, perform());
+  return print(acl_table(acls).render(context.output));
+}
+
+Table acl_table(const std::set<Acl>& acls) {
   Table table({{"permission", "PERMISSION"},
                {"principal", "PRINCIPAL"},
                {"host", "HOST"},
@@ -154,7 +164,7 @@ Status execute(const AclCommand& options, const CommandContext& context) {
     table.add({named(acl.permission), acl.principal, acl.host, named(acl.operation), named(acl.resource_type),
                named(acl.pattern_type), acl.resource_name});
   }
-  return print(table.render(context.output));
+  return table;
 }
 
 }  // namespace millrace::cli

@@ -1,10 +1,12 @@
 // `millrace acl`: adds, lists and removes access control entries.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
 #include "cli/context.h"
+#include "cli/output/table.h"
 #include "security/acls/acl.h"
 
 namespace millrace::cli {
@@ -15,6 +17,7 @@ struct AclCommand {
   enum class Action : uint8_t { add, list, remove };
   Action action = Action::list;
   std::vector<std::string> users;
+  std::vector<std::string> roles;
   std::string host;
   std::vector<std::string> topics;
   std::vector<std::string> groups;
@@ -33,6 +36,7 @@ struct AclCommand {
 
 Status execute(const AclCommand& options, const CommandContext& context);
 
+Table acl_table(const std::set<security::Acl>& acls);
 /// Makes "describe-configs", "DescribeConfigs" and "DESCRIBE_CONFIGS" equal.
 std::string lower_case_letters(std::string_view text);
 /// Error: invalid_argument, if resources of this type have no such operation.

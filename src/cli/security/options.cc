@@ -1,7 +1,8 @@
-// The options of the commands for certificates, users, ACLs and quotas.
+// The options of the commands for certificates, users, ACLs, roles and quotas.
 #include "cli/command_table.h"
 #include "cli/security/acl_commands.h"
 #include "cli/security/quota_commands.h"
+#include "cli/security/role_commands.h"
 #include "cli/security/secure_init.h"
 #include "cli/security/user_commands.h"
 
@@ -13,7 +14,16 @@ void add_acl_action(CommandTable& table, CLI::App& acl, AclCommand::Action actio
   auto& o = table.make_options<AclCommand>();
   o.action = action;
   CLI::App* c = table.broker_command(acl, name, what, o);
-  add_repeated(c, "--user", o.users, "A user, or * for everybody");
+  if (acl.get_name() == "role") {
+    c->add_option("role", o.roles, "Role")
+        ->required()
+        ->expected(1)
+        ->allow_extra_args(false)
+        ->type_name("NAME");
+  } else {
+    add_repeated(c, "--user", o.users, "A user, or * for everybody");
+    add_repeated(c, "--role", o.roles, "A role");
+  }
   c->add_option("--host", o.host, "The client's IP address (default: all)")->type_name("ADDRESS");
   add_repeated(c, "--topic", o.topics, "A topic, or *");
   add_repeated(c, "--group", o.groups, "A group, or *");
@@ -30,6 +40,37 @@ void add_acl_action(CommandTable& table, CLI::App& acl, AclCommand::Action actio
   c->add_flag("--deny", o.deny, "Entries that deny; they override entries that allow");
   if (action != AclCommand::Action::list) c->add_flag("--dry-run", o.dry_run, "Only show the entries");
   if (action == AclCommand::Action::remove) add_yes(c, o.yes);
+}
+
+void add_role(CommandTable& table) {
+  CLI::App* role =
+      table.family("role", "Roles: sets of ACLs for users and for the groups of an identity provider");
+  const auto add_name = [](CLI::App* c, std::string& name) {
+    c->add_option("role", name, "Role")->required()->type_name("NAME");
+  };
+  add_acl_action(table, *role, AclCommand::Action::add, "grant", "Add ACLs to a role, which creates it");
+  add_acl_action(table, *role, AclCommand::Action::remove, "revoke", "Remove the ACLs of a role that match");
+  for (const bool assigns : {true, false}) {
+    auto& o = table.make_options<RoleAssignment>();
+    o.assigns = assigns;
+    CLI::App* c = table.broker_command(
+        *role, assigns ? "assign" : "unassign",
+        assigns ? "Give a role to users and groups" : "Take a role from users and groups", o);
+    add_name(c, o.role);
+    add_repeated(c, "--user", o.users, "A user, or * for everybody");
+    add_repeated(c, "--oidc-group", o.groups, "A group in the users' OAuth tokens");
+  }
+  auto& listed = table.make_options<RoleList>();
+  table.broker_command(*role, "list", "Show all roles", listed)
+      ->add_option("--user", listed.user, "Only the roles that are assigned to this user")
+      ->type_name("NAME");
+  auto& described = table.make_options<RoleDescribe>();
+  add_name(table.broker_command(*role, "describe", "Show the members and the ACLs of a role", described),
+           described.role);
+  auto& deleted = table.make_options<RoleDelete>();
+  CLI::App* c = table.broker_command(*role, "delete", "Delete a role with its ACLs and assignments", deleted);
+  add_name(c, deleted.role);
+  add_yes(c, deleted.yes);
 }
 
 void add_quota_entity(CLI::App* c, security::QuotaEntity& entity) {
@@ -93,10 +134,17 @@ void add_user(CommandTable& table) {
     c->add_option("--client-dir", o.client_dir,
                   "Write the user's client properties to this folder, and print no password")
         ->type_name("DIR");
+    if (!create)
+      c->add_flag("--keep-old", o.keeps_old, "The present password works, too, until retire-password");
   }
+  auto& retired = table.make_options<UserRetirePassword>();
+  CLI::App* retire =
+      table.broker_command(*user, "retire-password", "Remove the old one of a user's two passwords", retired);
+  retire->add_option("name", retired.name, "User")->required()->type_name("NAME");
+  retire->add_flag("--force", retired.force, "Also if connections still use it");
   table.broker_command(*user, "list", "Show all users", table.make_options<UserList>());
   auto& o = table.make_options<UserDelete>();
-  CLI::App* c = table.broker_command(*user, "delete", "Delete a user; ACLs and quotas remain", o);
+  CLI::App* c = table.broker_command(*user, "delete", "Delete a user; ACLs, roles and quotas remain", o);
   c->add_option("name", o.name, "User")->required()->type_name("NAME");
   add_yes(c, o.yes);
 }
@@ -107,6 +155,7 @@ void add_acl(CommandTable& table) {
   add_acl_action(table, *acl, AclCommand::Action::list, "list",
                  "Show all entries, or those that apply to a resource");
   add_acl_action(table, *acl, AclCommand::Action::remove, "remove", "Remove the entries that match");
+  add_role(table);
 }
 
 void add_quota(CommandTable& table) {

@@ -7,6 +7,7 @@
 #include "base/strings/text_decoder.h"
 #include "cli/output/table.h"
 #include "cli/security/credential_files.h"
+#include "client/admin/connections.h"
 #include "client/admin/users.h"
 #include "client/client_properties.h"
 #include "io/local_file.h"
@@ -72,8 +73,12 @@ Status execute(const UserPassword& options, const CommandContext& context) {
   if (!options.client_dir.empty()) {
     TRY_ASSIGN(files, prepare_client_dir(options, password, context.connection));
   }
-  Status done = client::store_password(*session, options.name, password, random_bytes);
-  if (done.code() == ErrorCode::cluster_authorization_failed) return done;
+  Status done = (options.keeps_old ? client::add_password : client::store_password)(*session, options.name,
+                                                                                    password, random_bytes);
+  if (done.code() == ErrorCode::cluster_authorization_failed ||
+      (options.keeps_old &&
+       (done.code() == ErrorCode::policy_violation || done.code() == ErrorCode::unsupported_version)))
+    return done;
   if (done.ok() && !files.empty()) done = write_private_files(options.client_dir, files);
   // After a failure the password is printed, too. Otherwise administrators could lose their own login.
   if (!done.ok()) complain("the new password may be in effect in spite of the following error");
@@ -81,6 +86,12 @@ Status execute(const UserPassword& options, const CommandContext& context) {
   table.add({options.name, password});
   if (generated && (files.empty() || !done.ok())) TRY(print(table.render(context.output)));
   return done;
+}
+
+Status execute(const UserRetirePassword& options, const CommandContext& context) {
+  TRY_ASSIGN(const auto session, Session::open(context.connection));
+  if (!options.force) TRY(client::check_old_password_unused(*session, options.name));
+  return client::retire_old_password(*session, options.name);
 }
 
 Status execute(const UserDelete& options, const CommandContext& context) {
@@ -92,10 +103,15 @@ Status execute(const UserDelete& options, const CommandContext& context) {
 Status execute(const UserList&, const CommandContext& context) {
   TRY_ASSIGN(const auto session, Session::open(context.connection));
   TRY_ASSIGN(const client::ScramUsers users, client::describe_users(*session));
-  Table table({{"user", "USER"}, {"mechanism", "MECHANISM"}, {"iterations", "ITERATIONS"}});
+  TRY_ASSIGN(const std::set<std::string> rotating, client::users_with_old_passwords(*session));
+  Table table({{"user", "USER"},
+               {"mechanism", "MECHANISM"},
+               {"iterations", "ITERATIONS"},
+               {"passwords", "PASSWORDS"}});
   for (const auto& [user, credentials] : users) {
     for (const auto& [mechanism, iterations] : credentials)
-      table.add({user, std::string(security::name_of(mechanism)), iterations});
+      table.add({user, std::string(security::name_of(mechanism)), iterations,
+                 int64_t{rotating.contains(user) ? 2 : 1}});
   }
   return print(table.render(context.output));
 }

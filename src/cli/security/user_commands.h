@@ -13,6 +13,11 @@ struct UserPassword {
   std::string name;
   std::string password_file;  // "-": standard input; empty: a random password
   std::string client_dir;     // gets client properties, if set
+  bool keeps_old = false;
+};
+struct UserRetirePassword {
+  std::string name;
+  bool force = false;
 };
 struct UserDelete {
   std::string name;
@@ -21,6 +26,7 @@ struct UserDelete {
 struct UserList {};
 
 Status execute(const UserPassword& options, const CommandContext& context);
+Status execute(const UserRetirePassword& options, const CommandContext& context);
 Status execute(const UserDelete& options, const CommandContext& context);
 Status execute(const UserList& options, const CommandContext& context);
 

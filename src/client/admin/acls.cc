@@ -90,4 +90,12 @@ Result<std::set<Acl>> delete_acls(Session& session, const std::vector<AclFilter>
   return acls;
 }
 
+Result<std::set<Acl>> delete_exact_acls(Session& session, const std::set<Acl>& acls) {
+  std::vector<AclFilter> filters;
+  for (const Acl& acl : acls)
+    filters.push_back({acl.resource_type, acl.resource_name, acl.pattern_type, acl.principal, acl.host,
+                       acl.operation, acl.permission});
+  return delete_acls(session, filters);
+}
+
 }  // namespace millrace::client

@@ -18,5 +18,7 @@ Result<std::set<security::Acl>> acls_in(const wire::DescribeAclsResponse& respon
 /// Returns the deleted ACLs.
 Result<std::set<security::Acl>> delete_acls(Session& session,
                                             const std::vector<security::AclFilter>& filters);
+/// Deletes exactly these ACLs, and returns those that existed.
+Result<std::set<security::Acl>> delete_exact_acls(Session& session, const std::set<security::Acl>& acls);
 
 }  // namespace millrace::client

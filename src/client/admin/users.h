@@ -15,6 +15,14 @@ Result<ScramUsers> describe_users(Session& session);
 /// cryptographically secure. After an error, some mechanisms may have the new password.
 Status store_password(Session& session, const std::string& user, const std::string& password,
                       const std::function<Bytes(size_t)>& random_bytes);
+/// Gives the user a new password, and keeps the present one as the old password, for all mechanisms at once. Errors:
+/// not_found, policy_violation (there is an old password already), unsupported_version.
+Status add_password(Session& session, const std::string& user, const std::string& password,
+                    const std::function<Bytes(size_t)>& random_bytes);
+/// Removes the old password, which ends the sessions that logged in with it. Errors: not_found, unsupported_version.
+Status retire_old_password(Session& session, const std::string& user);
+/// The users that have two passwords.
+Result<std::set<std::string>> users_with_old_passwords(Session& session);
 /// ACLs and quotas remain. Errors: not_found, and the controller's codes.
 Status delete_user(Session& session, const std::string& user);
 

@@ -6,6 +6,7 @@
 #include <array>
 
 #include "base/persistent_map.h"
+#include "security/acls/roles.h"
 #include "security/ip_address.h"
 
 namespace millrace::security {
@@ -25,6 +26,7 @@ struct AclRule {
 struct AclClient {
   std::string_view principal;
   std::string_view address;
+  std::span<const std::string_view> roles{};
 };
 
 struct AclRuleOrder {
@@ -88,7 +90,7 @@ void add_grants(const AclRules* rules, AclClient client, Grants& grants) {
     if (!peer) peer = AddressRange::parse(client.address);
     return rule.range && peer && rule.range->contains(*peer);
   };
-  for (const std::string_view principal : {client.principal, kEveryPrincipal}) {
+  const auto add_rules_of = [&](std::string_view principal) {
     for (const std::string_view address : {client.address, kWildcard, kSomeRange}) {
       rules->scan(AclClient{principal, address}, [&](const AclRule& rule, Operations covered) {
         if (rule.principal != principal || rule.address != address) return false;
@@ -97,6 +99,19 @@ void add_grants(const AclRules* rules, AclClient client, Grants& grants) {
         return true;
       });
     }
+  };
+  add_rules_of(client.principal);
+  add_rules_of(kEveryPrincipal);
+  // Both lists are sorted and skip ahead in turn, so the shorter one determines the cost.
+  for (auto role = client.roles.begin(); role != client.roles.end();) {
+    std::string_view named;
+    rules->scan(AclClient{*role, ""}, [&](const AclRule& rule, Operations) {
+      named = rule.principal;
+      return false;
+    });
+    if (named.empty()) break;
+    role = std::lower_bound(role, client.roles.end(), named);
+    if (role != client.roles.end() && *role == named) add_rules_of(*role++);
   }
 }
 
@@ -128,6 +143,7 @@ size_t patterns_slot(ResourceType type, PatternType pattern) {
 
 struct AclSet::Index {
   std::array<AclPatterns, 2 * kResourceTypes> patterns;
+  PersistentMap<std::string, PersistentMap<std::string, bool>> roles;  // by member
   size_t size = 0;
 
   const AclPatterns& of(ResourceType type, PatternType pattern) const {
@@ -150,6 +166,16 @@ struct AclSet::Index {
       changed.erase(acl.resource_name);
     } else {
       changed.insert_or_assign(acl.resource_name, std::move(rules));
+    }
+    if (is_role_assignment(acl)) {
+      auto own =
+          roles.contains(acl.principal) ? *roles.find(acl.principal) : PersistentMap<std::string, bool>();
+      if (!own.erase(acl.resource_name)) own.insert_or_assign(acl.resource_name, true);
+      if (own.empty()) {
+        next->roles.erase(acl.principal);
+      } else {
+        next->roles.insert_or_assign(acl.principal, std::move(own));
+      }
     }
     return next;
   }
@@ -211,26 +237,43 @@ bool AclSet::operator==(const AclSet& other) const {
   return index_ == other.index_ || matching({}) == other.matching({});
 }
 
-Grants AclSet::grants(std::string_view principal, std::string_view host, Resource resource) const {
+AclSet::Roles AclSet::roles_of(std::string_view principal, std::span<const std::string> groups) const {
+  Roles found;
+  if (!index_ || index_->roles.empty()) return found;
+  const auto add_roles_of = [&](std::string_view member) {
+    if (const auto* own = index_->roles.find(member))
+      own->for_each([&](const std::string& role, bool) { found.push_back(role); });
+  };
+  add_roles_of(principal);
+  add_roles_of(kEveryPrincipal);
+  for (const std::string& group : groups) add_roles_of(group);
+  if (!std::ranges::is_sorted(found)) std::ranges::sort(found);
+  found.erase(std::ranges::unique(found).begin(), found.end());
+  return found;
+}
+
+Grants AclSet::grants(std::string_view principal, std::string_view host, Resource resource,
+                      const Roles& roles) const {
   if (!index_) return {};
-  Grants found = index_->grants_below(resource.type, resource.name, {principal, host});
-  add_grants(index_->of(resource.type, PatternType::literal).find(resource.name), {principal, host}, found);
+  const AclClient client{principal, host, roles};
+  Grants found = index_->grants_below(resource.type, resource.name, client);
+  add_grants(index_->of(resource.type, PatternType::literal).find(resource.name), client, found);
   return found;
 }
 
 bool AclSet::allows_some(std::string_view principal, std::string_view host, Operation operation,
-                         ResourceType type) const {
+                         ResourceType type, const Roles& roles) const {
   if (!index_) return false;
+  const AclClient client{principal, host, roles};
   bool found = false;
   for (const PatternType pattern : {PatternType::literal, PatternType::prefixed}) {
     index_->of(type, pattern).for_each([&](const std::string& name, const AclRules& rules) {
       if (found) return;
       Grants own;
-      add_grants(&rules, {principal, host}, own);
+      add_grants(&rules, client, own);
       if ((own.allowed & ~own.denied & bit_of(operation)) == 0) return;
       const bool every_name = pattern == PatternType::literal && name == kWildcard;
-      found =
-          every_name || (index_->grants_below(type, name, {principal, host}).denied & bit_of(operation)) == 0;
+      found = every_name || (index_->grants_below(type, name, client).denied & bit_of(operation)) == 0;
     });
   }
   return found;

@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <memory>
+#include <span>
 #include <vector>
 
 #include "security/acls/acl.h"
@@ -33,11 +34,17 @@ class AclSet {
   std::vector<Acl> matching(const AclFilter& filter) const;
   bool operator==(const AclSet& other) const;
 
+  /// Principals of the form "Role:NAME", sorted. They are valid until the set changes.
+  using Roles = std::vector<std::string_view>;
+  /// The roles (roles.h) of a user who is in these groups.
+  Roles roles_of(std::string_view principal, std::span<const std::string> groups = {}) const;
+
   /// `host` is the client's IP address.
-  Grants grants(std::string_view principal, std::string_view host, Resource resource) const;
+  Grants grants(std::string_view principal, std::string_view host, Resource resource,
+                const Roles& roles = {}) const;
   /// Whether ACLs allow `operation` on at least one name of this type (KIP-679). Costs O(n).
-  bool allows_some(std::string_view principal, std::string_view host, Operation operation,
-                   ResourceType type) const;
+  bool allows_some(std::string_view principal, std::string_view host, Operation operation, ResourceType type,
+                   const Roles& roles = {}) const;
 
   struct Index;
   /// Every change makes a new Index, so equal pointers mean equal sets.

@@ -30,9 +30,11 @@ Result<AuthorizerConfig> parse_authorizer_config(std::string_view class_name, st
   return config;
 }
 
-Authorizer::Authorizer(const AuthorizerConfig& config, std::string principal, std::vector<std::string> hosts)
+Authorizer::Authorizer(const AuthorizerConfig& config, std::string principal, std::vector<std::string> hosts,
+                       std::vector<std::string> groups)
     : principal_(std::move(principal)),
       hosts_(std::move(hosts)),
+      groups_(std::move(groups)),
       super_user_(config.is_super_user(principal_)),
       allow_if_no_acl_(config.allow_if_no_acl) {}
 
@@ -62,8 +64,9 @@ Operations Authorizer::decide(const AclSet& acls, const Resource& resource, size
   const bool gives_login =
       resource.type == ResourceType::user || resource.type == ResourceType::delegation_token;
   Operations result = ~Operations{0};
+  const AclSet::Roles roles = acls.roles_of(principal_, groups_);
   for (const std::string& host : hosts_) {
-    const Grants grants = acls.grants(principal_, host, resource);
+    const Grants grants = acls.grants(principal_, host, resource, roles);
     const bool open = allow_if_no_acl_ && !grants.has_acls && !gives_login;
     if (!open) result &= grants.allowed & ~grants.denied;
   }
@@ -83,7 +86,8 @@ bool Authorizer::may_write_some_topic(const AclSet& acls) {
   if ((permitted(acls, Resource::topic("")) & bit_of(Operation::write)) != 0) return true;
   if (!writes_some_topic_) {
     writes_some_topic_ = std::ranges::all_of(hosts_, [&](const std::string& host) {
-      return acls.allows_some(principal_, host, Operation::write, ResourceType::topic);
+      return acls.allows_some(principal_, host, Operation::write, ResourceType::topic,
+                              acls.roles_of(principal_, groups_));
     });
   }
   return *writes_some_topic_;

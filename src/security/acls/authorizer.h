@@ -30,7 +30,9 @@ class Authorizer {
   static constexpr size_t kRememberedBytesMax = 16 * 1024;
 
   /// An operation must be allowed at each of the `hosts` (forwarded_addresses.h), of which there is at least one.
-  Authorizer(const AuthorizerConfig& config, std::string principal, std::vector<std::string> hosts);
+  /// `groups` are those of Principal.
+  Authorizer(const AuthorizerConfig& config, std::string principal, std::vector<std::string> hosts,
+             std::vector<std::string> groups = {});
 
   /// The operations that the principal may perform on `resource`.
   Operations permitted(const AclSet& acls, const Resource& resource);
@@ -50,6 +52,7 @@ class Authorizer {
 
   const std::string principal_;
   const std::vector<std::string> hosts_;
+  const std::vector<std::string> groups_;
   const bool super_user_;
   const bool allow_if_no_acl_;
   std::weak_ptr<const AclSet::Index> version_;  // weak: an idle connection keeps no old ACLs in memory

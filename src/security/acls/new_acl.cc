@@ -6,6 +6,7 @@
 
 #include "base/strings/text.h"
 #include "base/strings/topic_name.h"
+#include "security/acls/roles.h"
 #include "security/ip_address.h"
 
 namespace millrace::security {
@@ -18,6 +19,11 @@ bool can_match_a_topic(const Acl& acl) {
          std::ranges::all_of(acl.resource_name, is_topic_character);
 }
 
+bool is_principal_of_type(std::string_view principal, std::string_view type) {
+  return take_prefix(principal, type) && !principal.empty() && trim(principal) == principal &&
+         (type == kUserType || principal != kWildcard);
+}
+
 }  // namespace
 
 Status check_new(const Acl& acl) {
@@ -26,9 +32,16 @@ Status check_new(const Acl& acl) {
     return Error(ErrorCode::invalid_request,
                  fmt::format("The {} '{}' would match nothing: {}.", what, bounded_text(text), remedy));
   };
-  std::string_view user = acl.principal;
-  if (!take_prefix(user, kUserType) || user.empty() || trim(user) != user)
-    return matches_nothing("principal", acl.principal, "write User:NAME for each user, or User:* for all");
+  if (is_about_role(acl) && !(is_role_assignment(acl) && is_principal_of_type(acl.resource_name, kRoleType)))
+    return matches_nothing(
+        "role", acl.resource_name,
+        "a role is assigned by its literal name, with ALLOW, the operation ALL and the host *");
+  if (!is_principal_of_type(acl.principal, kUserType) &&
+      !is_principal_of_type(acl.principal, is_about_role(acl) ? kGroupType : kRoleType))
+    return matches_nothing("principal", acl.principal,
+                           is_about_role(acl)
+                               ? "a role is assigned to User:NAME or Group:NAME"
+                               : "write User:NAME for each user, User:* for all, or Role:NAME");
   if (acl.host != kWildcard && !AddressRange::parse(acl.host))
     return matches_nothing("host", acl.host, "write an IP address, a range such as 10.0.0.0/8, or *");
   if (acl.resource_type == ResourceType::topic && !can_match_a_topic(acl))
@@ -44,11 +57,10 @@ Result<std::string> principal_of_user(std::string_view typed) {
   const std::string type = lower_case(typed.substr(0, colon));
   if (colon != std::string_view::npos &&
       (type == "user" || type == "group" || type == "role" || type == "redpandarole"))
-    return Error(
-        ErrorCode::invalid_argument,
-        fmt::format(
-            "an ACL names a user, as NAME or User:NAME. If a user is really called {0}, write User:{0}",
-            bounded_text(typed)));
+    return Error(ErrorCode::invalid_argument,
+                 fmt::format("write a user as NAME or User:NAME, and use \"millrace role\" for roles and "
+                             "groups. If a user is really called {0}, write User:{0}",
+                             bounded_text(typed)));
   return std::string(kUserType).append(typed);
 }
 

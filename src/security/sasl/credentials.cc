@@ -13,15 +13,20 @@ ScramCredential Credentials::decoy(std::string_view user, ScramMechanism mechani
   return {std::move(salt), zeros, zeros, kScramIterationsDefault};
 }
 
-std::function<bool()> Credentials::password_check(std::string_view user, std::string_view password) const {
+std::function<PasswordMatch()> Credentials::password_check(std::string_view user,
+                                                           std::string_view password) const {
   std::vector<std::pair<ScramMechanism, ScramCredential>> candidates;
   for (const ScramMechanism mechanism : kScramMechanisms)
     candidates.emplace_back(mechanism, scram(user, mechanism).value_or(decoy(user, mechanism)));
   // The right password should not pay for a decoy.
   if (!scram(user, candidates.front().first)) std::reverse(candidates.begin(), candidates.end());
   return [all = std::move(candidates), given = std::string(password)] {
-    return std::ranges::any_of(all,
-                               [&](const auto& c) { return password_matches(c.first, c.second, given); });
+    for (const auto& [mechanism, credential] : all) {
+      if (const PasswordMatch match = match_password(mechanism, credential, given);
+          match != PasswordMatch::none)
+        return match;
+    }
+    return PasswordMatch::none;
   };
 }
 

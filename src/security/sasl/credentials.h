@@ -30,7 +30,7 @@ class Credentials {
 
   /// Returns a function that tells whether `password` matches one of the user's SCRAM credentials. It takes
   /// milliseconds, also for an unknown user, and may run on any thread.
-  std::function<bool()> password_check(std::string_view user, std::string_view password) const;
+  std::function<PasswordMatch()> password_check(std::string_view user, std::string_view password) const;
 };
 
 }  // namespace millrace::security

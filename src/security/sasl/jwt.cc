@@ -151,6 +151,24 @@ bool has_audience(const json& claims, const JwtRules& rules) {
   return found->is_array() ? std::ranges::any_of(*found, expected) : expected(*found);
 }
 
+// The names of some claims are URLs with dots, so the whole name is tried before the path.
+std::vector<std::string> groups_in(const json& claims, std::string_view path) {
+  const json* at = &claims;
+  while (!path.empty()) {
+    const std::string whole(path);
+    const auto found = at->find(at->contains(whole) ? std::string(std::exchange(path, {}))
+                                                    : std::string(take_until(path, '.')));
+    if (found == at->end()) return {};
+    at = &*found;
+  }
+  if (at->is_object()) return {};
+  std::vector<std::string> groups;
+  for (const json& group : *at) {  // a single text counts as a list
+    if (group.is_string()) groups.push_back(group.get<std::string>());
+  }
+  return groups;
+}
+
 Result<JwtClaims> check_claims(const json& claims, const JwtRules& rules, int64_t wall_ms) {
   if (rules.issuer.empty() || text_member(claims, "iss") != rules.issuer)
     return bad_token("has another issuer");
@@ -163,7 +181,8 @@ Result<JwtClaims> check_claims(const json& claims, const JwtRules& rules, int64_
     return bad_token("is not valid yet");
   std::string subject = text_member(claims, rules.subject_claim);
   if (!is_user_name(subject)) return bad_token("has no user name in the claim " + rules.subject_claim);
-  return JwtClaims{std::move(subject), *expiry_ms + rules.clock_skew_ms};
+  return JwtClaims{std::move(subject), *expiry_ms + rules.clock_skew_ms,
+                   groups_in(claims, rules.groups_claim)};
 }
 
 }  // namespace

@@ -17,11 +17,13 @@ struct JwtRules {
   std::vector<std::string> audiences{};  // the token must name one of them
   std::string subject_claim = "sub";
   int64_t clock_skew_ms = 30'000;
+  std::string groups_claim = "groups";  // a name, or a path with dots
 };
 
 struct JwtClaims {
   std::string subject;
   int64_t expiry_ms = 0;  // wall clock; includes the allowed skew
+  std::vector<std::string> groups{};
 };
 
 struct JwtKey;

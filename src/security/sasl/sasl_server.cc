@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/strings/text.h"
+#include "security/acls/roles.h"
 #include "security/sasl/sasl_text.h"
 
 namespace millrace::security {
@@ -32,12 +33,19 @@ struct ScramProof {
   Bytes bytes;
 
   SaslStep check(const ScramCredential& credential, Principal principal, int64_t expiry_ms) const {
+    const bool is_old = credential.has_old_password() && proves(credential.of_old_password());
+    if (!is_old && !proves(credential)) return failed_step(kWrongPassword);
+    return {
+        .kind = SaslStep::Kind::success,
+        .message = scram_server_final(hash, is_old ? credential.of_old_password() : credential, auth_message),
+        .principal = std::move(principal),
+        .expiry_ms = expiry_ms,
+        .by_old_password = is_old};
+  }
+
+  bool proves(const ScramCredential& credential) const {
     const Bytes client_key = xor_client_signature(hash, credential, auth_message, bytes);
-    if (!equal_secrets(digest(hash, client_key), credential.stored_key)) return failed_step(kWrongPassword);
-    return {.kind = SaslStep::Kind::success,
-            .message = scram_server_final(hash, credential, auth_message),
-            .principal = std::move(principal),
-            .expiry_ms = expiry_ms};
+    return equal_secrets(digest(hash, client_key), credential.stored_key);
   }
 };
 
@@ -69,8 +77,12 @@ SaslStep SaslServer::plain(std::string_view message) {
   if (listed != config_.plain_users.end() &&
       equal_secrets(digest(Hash::sha256, as_bytes(listed->second)), digest(Hash::sha256, as_bytes(password))))
     return success;
-  const std::function<bool()> matches = credentials_.password_check(user, password);
-  const auto finish = [success, matches] { return matches() ? success : failed_step(kWrongPassword); };
+  const auto finish = [success, check = credentials_.password_check(user, password)] {
+    const PasswordMatch match = check();
+    SaslStep step = match == PasswordMatch::none ? failed_step(kWrongPassword) : success;
+    step.by_old_password = match == PasswordMatch::old;
+    return step;
+  };
   return {.kind = SaslStep::Kind::slow, .finish = finish};
 }
 
@@ -86,9 +98,9 @@ SaslStep SaslServer::bearer(std::string_view message, int64_t wall_ms) const {
   const Result<JwtClaims> claims = config_.verify_token(token, wall_ms);
   if (!claims.ok()) return failed_step(claims.error().message);
   if (!authzid->empty() && *authzid != claims->subject) return failed_step(kOtherAuthzid);
-  return {.kind = SaslStep::Kind::success,
-          .principal = Principal::user(claims->subject),
-          .expiry_ms = claims->expiry_ms};
+  Principal principal = Principal::user(claims->subject);
+  for (const std::string& group : claims->groups) principal.groups.push_back(std::string(kGroupType) + group);
+  return {.kind = SaslStep::Kind::success, .principal = std::move(principal), .expiry_ms = claims->expiry_ms};
 }
 
 SaslStep SaslServer::kerberos(std::string_view message) {
@@ -145,7 +157,7 @@ SaslStep SaslServer::scram_final(std::string_view message, int64_t wall_ms) cons
   const bool holds =
       credentials_.scram(name_, mechanism) && wall_ms - challenged_wall_ms_ <= kChallengeHoldsMs;
   const ScramCredential current = scram_credential();
-  const ScramCredential credential = holds ? challenged_ : current;
+  const ScramCredential credential = holds && current.salt != challenged_.salt ? challenged_ : current;
   if (!by_token_) return proof.check(credential, Principal::user(name_), kNoDeadline);
   const auto token = credentials_.token(name_);
   if (!token || token->expiry_ms <= wall_ms) return failed_step("unknown or expired delegation token");

@@ -44,6 +44,7 @@ struct SaslStep {
   std::string reason{};   // of a failure: for the audit log, not for the client
   Principal principal{};
   int64_t expiry_ms = kNoDeadline;  // of the credential; wall clock
+  bool by_old_password = false;     // see ScramCredential
   /// Takes milliseconds. May run on any thread and outlive the SaslServer.
   std::function<SaslStep()> finish{};
 };

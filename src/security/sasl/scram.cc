@@ -30,11 +30,13 @@ ScramCredential credential_of_password(ScramMechanism mechanism, std::string_vie
                                        salt, iterations);
 }
 
-bool password_matches(ScramMechanism mechanism, const ScramCredential& credential,
-                      std::string_view password) {
+PasswordMatch match_password(ScramMechanism mechanism, const ScramCredential& credential,
+                             std::string_view password) {
   const ScramCredential derived =
       credential_of_password(mechanism, password, credential.salt, credential.iterations);
-  return equal_secrets(derived.stored_key, credential.stored_key);
+  if (equal_secrets(derived.stored_key, credential.stored_key)) return PasswordMatch::current;
+  return equal_secrets(derived.stored_key, credential.old_stored_key) ? PasswordMatch::old
+                                                                      : PasswordMatch::none;
 }
 
 std::string format_scram_credential(ScramMechanism mechanism, const ScramCredential& credential) {

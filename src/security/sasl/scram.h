@@ -32,8 +32,17 @@ struct ScramCredential {
   Bytes stored_key{};
   Bytes server_key{};
   int32_t iterations = 0;
+  /// The keys of the old password during a rotation, or empty. A server sends the salt before it learns which password the
+  /// client has, so both passwords have the same salt and iterations.
+  Bytes old_stored_key{};
+  Bytes old_server_key{};
+
+  bool has_old_password() const { return !old_stored_key.empty(); }
+  ScramCredential of_old_password() const { return {salt, old_stored_key, old_server_key, iterations}; }
   bool operator==(const ScramCredential&) const = default;
 };
+
+enum class PasswordMatch : uint8_t { none, current, old };
 
 /// `salted_password` is the pbkdf2() of the password, as AlterUserScramCredentials carries it.
 ScramCredential credential_of_salted_password(ScramMechanism mechanism, ByteView salted_password,
@@ -42,7 +51,8 @@ ScramCredential credential_of_salted_password(ScramMechanism mechanism, ByteView
 ScramCredential credential_of_password(ScramMechanism mechanism, std::string_view password, ByteView salt,
                                        int32_t iterations);
 /// Takes milliseconds.
-bool password_matches(ScramMechanism mechanism, const ScramCredential& credential, std::string_view password);
+PasswordMatch match_password(ScramMechanism mechanism, const ScramCredential& credential,
+                             std::string_view password);
 
 /// The text form of RFC 5803: MECHANISM$ITERATIONS:SALT$STORED_KEY:SERVER_KEY, with base64.
 std::string format_scram_credential(ScramMechanism mechanism, const ScramCredential& credential);

@@ -55,6 +55,7 @@ Result<OauthSettings> read_oauth(const MechanismKeys& keys) {
   const std::string audiences = keys.text("sasl.oauthbearer.expected.audience");
   for (const std::string_view audience : split_list(audiences)) oauth.rules.audiences.emplace_back(audience);
   oauth.rules.subject_claim = keys.text("sasl.oauthbearer.sub.claim.name");
+  oauth.rules.groups_claim = keys.text("sasl.oauthbearer.groups.claim.name");
   oauth.rules.clock_skew_ms = keys.number("sasl.oauthbearer.clock.skew.seconds") * 1000;
   if (!oauth.jwks_url.starts_with("file:") && !oauth.jwks_url.starts_with("https://"))
     return Error(ErrorCode::invalid_config,

@@ -36,7 +36,8 @@ Result<http::Identity> authenticate_in_node(const http::Credentials& caller,
     // The last entry is the peer of this process, so it needs no signature.
     const size_t comma = caller.forwarded_for.rfind(',');
     std::string_view last = std::string_view(caller.forwarded_for).substr(comma + 1);
-    security::Authorizer rights(config.authorizer, step.principal.text, {std::string(take_until(last, '/'))});
+    security::Authorizer rights(config.authorizer, step.principal.text, {std::string(take_until(last, '/'))},
+                                step.principal.groups);
     if ((rights.permitted(image.acls(), security::Resource::cluster()) &
          security::bit_of(security::Operation::describe_configs)) == 0)
       return ErrorCode::cluster_authorization_failed;

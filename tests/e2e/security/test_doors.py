@@ -34,6 +34,8 @@ KINDS = {
     "not_at_services": ["", f"--host {SERVICES} --deny"],
     "in_range": [f"--host {HOME}/31"],
     "not_in_range": ["", f"--host {HOME}/31 --deny"],
+    "by_role": ["--role staff"],
+    "denied_by_role": ["", "--role staff --deny"],
 }
 PORTS = {"registry": 8081, "rest": 8082, "connect": 8083, "sql": 8088, "console": 9021}
 V2_JSON = "application/vnd.kafka.json.v2+json"
@@ -118,7 +120,7 @@ def prepare(admin, kinds):
         admin.api("POST", f"topics/{topic}", {})
         admin.api("POST", f"topics/{topic}/records", {"records": [{"value": '{"v": "sensitive"}'}]})
         for words in KINDS[topic]:
-            words += "" if "--user" in words else " --user ann"
+            words += "" if "--user" in words or "--role" in words else " --user ann"
             words += "" if "--operation" in words else " --operation read,write"
             assert admin.command(f"acl add --topic {topic} {words}") == 0
 
@@ -129,6 +131,7 @@ def site(tmp_path_factory):
     os.chdir(folder)
     with secure_console(folder, ("registry", "rest", "connect", "sql")) as (admin, ann):
         prepare(admin, KINDS)
+        assert admin.command("role assign staff --user ann") == 0
         streams = [f"CREATE STREAM s_{topic} (v STRING) WITH (KAFKA_TOPIC='{topic}', VALUE_FORMAT='JSON');" for topic in KINDS]
         assert "error" not in admin.lines("sql", {"text": " ".join(streams)})[-1]
         yield types.SimpleNamespace(admin=admin, ann=ann)
@@ -148,6 +151,7 @@ def test_each_door_gives_the_answer_of_the_broker(site, operation):
     assert {at for topic, at in expected if topic == "not_at_home"} == {SERVICES, ELSEWHERE}
     assert {at for topic, at in expected if topic == "in_range"} == {HOME, ELSEWHERE}
     assert {at for topic, at in expected if topic == "not_in_range"} == {SERVICES}
+    assert {topic for topic, _ in expected if topic.endswith("by_role")} == {"by_role"}
     assert {door: allowed ^ expected for door, allowed in table.items() if allowed != expected} == {}
 
 

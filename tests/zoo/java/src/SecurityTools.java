@@ -44,6 +44,14 @@ public final class SecurityTools {
 
   private static String acls() throws Exception {
     String user = addUser("shop");
+    String assignment = "--allow-principal User:builder --user-principal Role:builders --operation All";
+    String builder = addUser("builder");
+    tool(ACLS, "--add --allow-principal Role:builders --operation Create --topic by-role");
+    tool(ACLS, "--add " + assignment);
+    tool(ACLS, "--list --principal Role:builders").want("by-role");
+    expectCreated(builder, "by-role");
+    tool(ACLS, "--remove --force " + assignment);
+    tool(ACLS, "--remove --force --topic by-role");
     String prefixed = "--allow-principal User:shop --producer --topic shop- --resource-pattern-type prefixed";
     tool(ACLS, "--add " + prefixed);
     tool(ACLS, "--add --deny-principal User:shop --operation All --topic shop-closed");
