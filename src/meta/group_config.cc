@@ -78,7 +78,9 @@ ShareGroupConfig share_group_config(const ConfigView& view, std::string_view gro
           .read_committed = keys.text("share.isolation.level") == "read_committed",
           .renew_enabled = keys.flag("share.renew.acknowledge.enable"),
           .dead_letter_topic = keys.text("errors.deadletterqueue.topic.name"),
-          .dead_letter_copies_record = keys.flag("errors.deadletterqueue.copy.record.enable")};
+          .dead_letter_copies_record = keys.flag("errors.deadletterqueue.copy.record.enable"),
+          .redelivery_delay_ms = keys.number("share.redelivery.delay.ms"),
+          .redelivery_delay_max_ms = keys.number("share.redelivery.delay.max.ms")};
 }
 
 StreamsGroupConfig streams_group_config(const ConfigView& view, std::string_view group) {

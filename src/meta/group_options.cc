@@ -120,6 +120,18 @@ constexpr OptionDef kGroupOptions[] = {
      .synonyms = kShareRecordLockDuration,
      .min_key = "group.share.min.record.lock.duration.ms",
      .max_key = "group.share.max.record.lock.duration.ms"},
+    {.name = "share.redelivery.delay.max.ms",
+     .type = ConfigType::int32,
+     .default_value = "3600000",
+     .doc = "The doubling of share.redelivery.delay.ms ends at this time.",
+     .min = 0},
+    {.name = "share.redelivery.delay.ms",
+     .type = ConfigType::int32,
+     .default_value = "0",
+     .doc = "How long a share group waits before it delivers a record for the second time. Each further "
+            "delivery "
+            "waits twice as long.",
+     .min = 0},
     {.name = "share.renew.acknowledge.enable",
      .type = ConfigType::boolean,
      .default_value = "true",

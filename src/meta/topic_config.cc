@@ -100,6 +100,7 @@ TopicConfig topic_config(const ConfigView& view, std::string_view topic) {
   c.validation.compression = compression_of(read);
   c.validation.compression_level = level_of(c.validation.compression, read);
   c.validation.open_compressed = !read.is("validation", "checksum");
+  c.validation.has_delivery_times = read.flag("message.deliver.at.enable");
 
   c.compaction.delete_retention_ms = read.number("delete.retention.ms");
   c.compaction.min_lag_ms = read.number("min.compaction.lag.ms");

@@ -227,6 +227,13 @@ constexpr OptionDef kTopicOptions[] = {
      .doc = "Largest record batch accepted, as it is stored (after compression).",
      .min = 0,
      .synonyms = kMaxMessageBytes},
+    {.name = "message.deliver.at.enable",
+     .type = ConfigType::boolean,
+     .default_value = "true",
+     .doc = "Whether share groups get a record with the header deliver-at only at that time. With false, the "
+            "header "
+            "is neither checked nor used.",
+     .millrace_only = true},
     {.name = "message.timestamp.after.max.ms",
      .type = ConfigType::int64,
      .default_value = "3600000",

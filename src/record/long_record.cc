@@ -4,8 +4,16 @@
 
 #include "base/binary/varint.h"
 #include "base/strings/utf8.h"
+#include "record/delivery_time.h"
 
 namespace millrace::record {
+namespace {
+
+void keep_beginning(ByteView piece, std::string& text) {
+  text += as_text(piece).substr(0, kDeliverAtBytesMax + 1 - text.size());
+}
+
+}  // namespace
 
 bool LongRecord::take(ByteView& bytes) {
   while (true) {
@@ -49,6 +57,8 @@ bool LongRecord::accept(int64_t number) {
       return number >= 0;
     default:  // the length of a key, name or value
       if (field == Field::key && number >= 0) outline_.key.emplace();
+      if (field == Field::header_name) name_.clear();
+      if (field == Field::header_value && name_ == kDeliverAt) deliver_at_.emplace();
       if (field == Field::header_value && --headers_left_ > 0) next_ = Field::header_name;
       content_left_ = std::max<int64_t>(number, 0);
       record_left_ -= content_left_;
@@ -65,6 +75,9 @@ void LongRecord::skip_content(ByteView& bytes) {
       if ((bytes[--count] & 0xc0) != 0x80) break;
     }
     text_names_ = text_names_ && is_utf8(bytes.first(count));
+    keep_beginning(bytes.first(count), name_);
+  } else if (name_ == kDeliverAt) {
+    keep_beginning(bytes.first(count), *deliver_at_);
   }
   bytes = bytes.subspan(count);
   content_left_ -= static_cast<int64_t>(count);

@@ -2,6 +2,8 @@
 // validated in constant memory. It accepts the same records as read_record(), which is faster.
 #pragma once
 
+#include <string>
+
 #include "record/record.h"
 
 namespace millrace::record {
@@ -17,6 +19,8 @@ class LongRecord {
   const Record& outline() const { return outline_; }
   /// Whether the names of all headers are UTF-8.
   bool has_text_names() const { return text_names_; }
+  /// The value of the last header deliver-at, cut off behind kDeliverAtBytesMax. Empty for null; nullopt: no such header.
+  const std::optional<std::string>& deliver_at() const { return deliver_at_; }
 
  private:
   enum class Field : uint8_t {
@@ -40,6 +44,8 @@ class LongRecord {
   int64_t content_left_ = 0;  // bytes of a key, name or value before the next field
   int64_t headers_left_ = 0;
   bool text_names_ = true;
+  std::string name_;  // the beginning of the last header's name
+  std::optional<std::string> deliver_at_;
   Record outline_;
 };
 

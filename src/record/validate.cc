@@ -4,9 +4,11 @@
 #include <optional>
 #include <utility>
 
+#include "base/saturating.h"
 #include "base/strings/utf8.h"
 #include "record/batch_iterator.h"
 #include "record/builder.h"
+#include "record/delivery_time.h"
 #include "record/long_record.h"
 #include "record/opened_batch.h"
 
@@ -27,9 +29,10 @@ Error invalid_record(std::string why) {
 struct TimestampBounds {
   int64_t earliest = INT64_MIN;
   int64_t latest = INT64_MAX;
+  int64_t now_ms = 0;
 
   static TimestampBounds of(const ValidationRules& rules, Now now) {
-    TimestampBounds b;
+    TimestampBounds b{.now_ms = now.wall_ms};
     if (rules.timestamp_type == TimestampType::log_append_time) return b;  // the client's times are not kept
     ASSERT(rules.timestamp_before_max_ms >= 0 && rules.timestamp_after_max_ms >= 0 && now.wall_ms >= 0);
     if (rules.timestamp_before_max_ms != INT64_MAX) b.earliest = now.wall_ms - rules.timestamp_before_max_ms;
@@ -116,7 +119,7 @@ class RecordWalk final : public InflatedReader {
         return bytes.size() - rest.size();
       }
       rest = rest.subspan(*size);
-      look_at(record, record.headers.empty() || has_text_names(record.headers));
+      look_at(record, record.headers.empty() || check_headers(record));
       ++count_;
     }
     if (!rest.empty()) return Error(ErrorCode::corrupt, "bytes after the last record");
@@ -138,6 +141,7 @@ class RecordWalk final : public InflatedReader {
     if (bad_timestamp_) return Error(ErrorCode::invalid_timestamp, "record timestamp out of range");
     if (missing_key_) return invalid_record("a record of a compacted topic has no key");
     if (unreadable_) return invalid_record("a record that not every client can read");
+    if (undeliverable_ != nullptr) return invalid_record(undeliverable_);
     return {};
   }
 
@@ -151,6 +155,7 @@ class RecordWalk final : public InflatedReader {
       return Error(ErrorCode::corrupt, "malformed record");
     if (!long_->complete()) return {};
     look_at(long_->outline(), long_->has_text_names());
+    if (long_->deliver_at()) check_delivery_time(long_->outline(), *long_->deliver_at());
     ++count_;
     long_.reset();
     return {};
@@ -173,8 +178,35 @@ class RecordWalk final : public InflatedReader {
       report("the name of a header is not UTF-8");
     }
   }
-  static bool has_text_names(const HeaderRange& headers) {
-    return std::ranges::all_of(headers, [](const Header& h) { return is_utf8(h.key); });
+  /// Returns whether all names are UTF-8.
+  bool check_headers(const Record& record) {
+    std::optional<std::string_view> deliver_at;
+    for (const Header& header : record.headers) {
+      if (as_text(header.key) == kDeliverAt) {
+        deliver_at = as_text(header.value.value_or(ByteView()));
+      } else if (!is_utf8(header.key)) {
+        return false;
+      }
+    }
+    if (deliver_at) check_delivery_time(record, *deliver_at);
+    return true;
+  }
+  [[gnu::noinline]] void check_delivery_time(const Record& record, std::string_view text) {
+    if (!rules_.has_delivery_times) return;
+    const std::optional<int64_t> time_ms = parse_delivery_time(text);
+    int64_t written_ms = OpenedBatch::record_timestamp(batch_, record);
+    if (written_ms < 0 || rules_.timestamp_type == TimestampType::log_append_time)
+      written_ms = bounds_.now_ms;
+    if (!time_ms) {
+      undeliverable_ =
+          "the header deliver-at must be Unix milliseconds as text, or an ISO 8601 time with a zone";
+    } else if (rules_.retention_ms >= 0 && *time_ms > bounds_.now_ms &&
+               *time_ms >= saturating_add(written_ms, rules_.retention_ms)) {
+      undeliverable_ = "the topic's retention.ms would delete the record before its time in deliver-at";
+    } else {
+      return;
+    }
+    report(undeliverable_);
   }
   void report(std::string message) {
     if (errors_ != nullptr && errors_->size() < kRecordErrorsMax) {
@@ -193,6 +225,7 @@ class RecordWalk final : public InflatedReader {
   bool bad_timestamp_ = false;
   bool missing_key_ = false;
   bool unreadable_ = false;
+  const char* undeliverable_ = nullptr;  // the reason
 };
 
 /// assemble_batch(), unless that would be larger than the topic or the format allows.

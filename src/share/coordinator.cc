@@ -46,7 +46,9 @@ void Coordinator::handle(Token token, const StateRequest& request, NoContext, No
   if (stored != nullptr && reply.error == ErrorCode::none) {
     reply.state_epoch = stored->state_epoch;
     reply.leader_epoch = stored->leader_epoch;
-    reply.state.start = stored->state.start;
+    reply.state.start = stored->state.first_incomplete();
+    reply.passed_count = stored->state.start - reply.state.start;
+    reply.waiting_count = stored->state.delays.count();
     if (request.operation == StateOperation::read) reply.state = stored->state;
     if (stored->state.start != kNoOffset) reply.complete_count = stored->state.complete_count();
   }
@@ -73,7 +75,8 @@ ErrorCode Coordinator::change(const StateRequest& request, const Stored* stored,
   // A group that was deleted and created again repeats its state epochs. The leader epoch, which a read
   // stores, shows whether the writer has seen this state or the deleted one.
   if (request.operation == StateOperation::write &&
-      (request.state_epoch != stored->state_epoch || stored->leader_epoch == kNoLeaderEpoch)) {
+      (request.state_epoch != stored->state_epoch || stored->leader_epoch == kNoLeaderEpoch ||
+       !stored->state.delays.accepts(request.state.delays))) {
     return ErrorCode::fenced_state_epoch;
   }
   return update(request, *stored, now, out);
@@ -96,7 +99,8 @@ ErrorCode Coordinator::update(const StateRequest& request, const Stored& stored,
   Stored next = stored;
   next.leader_epoch = request.leader_epoch;
   next.state.merge(request.state);
-  if (next.state.batches.size() > kStateBatchesMax) return ErrorCode::invalid_request;
+  if (std::max(next.state.batches.size(), next.state.delays.records.size()) > kStateBatchesMax)
+    return ErrorCode::invalid_request;
   if (next.leader_epoch == stored.leader_epoch && next.state == stored.state) return ErrorCode::none;
   if (stored.updates >= limits_.updates_per_snapshot) {
     out.records.push_back(snapshot(request.key, next, now));

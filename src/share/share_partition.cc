@@ -40,17 +40,18 @@ void SharePartition::for_each_in(Offset from, Offset to, Change change) {
   from = std::max(from, start_);
   if (from >= to) return;
   const auto stop = split(to);
-  for (auto it = split(from); it != stop; ++it) change(it->second);
+  for (auto it = split(from); it != stop; ++it) change(it->first, it->second);
 }
 
 SharePartition::SharePartition(const State& stored, DeliveryLimits limits)
-    : limits_(limits), start_(stored.start), end_(stored.start) {
+    : limits_(limits), start_(stored.start), end_(stored.start), delayed_(stored, limits) {
   ASSERT(start_.v >= 0);
   for (const StateBatch& b : stored.batches) {
-    for_each_in(b.first, b.last + 1, [&](Range& r) {
+    for_each_in(b.first, b.last + 1, [&](Offset, Range& r) {
       r.state = b.state == RecordState::acquired ? RecordState::available : b.state;
       r.deliveries = b.deliveries;
       r.rejected = b.state == RecordState::archiving && b.deliveries < limits_.deliveries_max;
+      r.waits = delayed_.is_used() && b.state == RecordState::archived && b.deliveries == 0;
     });
   }
   normalize();
@@ -59,8 +60,42 @@ SharePartition::SharePartition(const State& stored, DeliveryLimits limits)
 // --- acquisition ---
 
 std::optional<Offset> SharePartition::next_offset() const {
-  if (first_available_ || end_ - start_ >= limits_.in_flight_max) return first_available_;
-  return end_;
+  const std::optional<Offset> next =
+      first_available_ || in_flight() >= limits_.in_flight_max ? first_available_ : end_;
+  return delayed_.is_full() && next >= delayed_.waiting().scanned_end() ? std::nullopt : next;
+}
+
+bool SharePartition::is_undelivered(Offset offset) const {
+  if (offset < start_ || offset >= end_) return offset >= end_;
+  const Range& r = std::prev(ranges_.upper_bound(offset))->second;
+  return r.state == RecordState::available && r.deliveries == 0;
+}
+
+Offset SharePartition::schedule(std::span<const Due> times, Offset to, Now now) {
+  for (const Due& due : times) {
+    if (due.offset < delayed_.waiting().scanned_end() || due.offset >= to || !is_undelivered(due.offset))
+      continue;
+    // The records before a waiting one become a range of their own, so their number must stay within the limit.
+    if (delayed_.is_full() ||
+        (due.offset > end_ && in_flight() + (due.offset - end_) >= limits_.in_flight_max)) {
+      to = due.offset;
+      break;
+    }
+    if (!delayed_.add(due, now)) continue;
+    ++waiting_count_;
+    if (due.offset == end_ && !ranges_.empty() && ranges_.rbegin()->second.waits) {
+      ranges_.rbegin()->second.end = ++end_;
+      ranges_.rbegin()->second.changed = true;
+      continue;
+    }
+    for_each_in(due.offset, due.offset + 1, [this](Offset first, Range& r) {
+      settle(first, r, AcknowledgeType::gap);
+      r.waits = true;
+    });
+  }
+  delayed_.set_scanned_end(to);
+  if (!times.empty()) normalize();
+  return to;
 }
 
 std::vector<Acquired> SharePartition::acquire(Holder holder, Offset from, Offset to,
@@ -69,8 +104,10 @@ std::vector<Acquired> SharePartition::acquire(Holder holder, Offset from, Offset
   std::vector<Acquired> out;
   bool whole = true;
   for (const LogBatch& batch : batches) {
+    if (batch.first >= to) break;
     skip(from, batch.first);
-    whole = acquire_batch(holder, std::max({from, batch.first, start_}), batch.last + 1, demand, now, out);
+    whole = acquire_batch(holder, std::max({from, batch.first, start_}), std::min(batch.last + 1, to), demand,
+                          now, out);
     if (!whole) break;
     from = std::max(from, batch.last + 1);
   }
@@ -81,8 +118,8 @@ std::vector<Acquired> SharePartition::acquire(Holder holder, Offset from, Offset
 
 void SharePartition::skip(Offset from, Offset to) {
   if (from >= to) return;
-  for_each_in(from, to, [this](Range& r) {
-    if (r.state == RecordState::available) settle(r, AcknowledgeType::gap);
+  for_each_in(from, to, [this](Offset first, Range& r) {
+    if (r.state == RecordState::available) settle(first, r, AcknowledgeType::gap);
   });
   if (from <= start_) normalize();  // the skipped records must not count as in flight
 }
@@ -91,18 +128,17 @@ void SharePartition::skip(Offset from, Offset to) {
 bool SharePartition::acquire_batch(Holder holder, Offset from, Offset to, Demand& demand, Now now,
                                    std::vector<Acquired>& out) {
   if (demand.records <= 0) return false;
-  const int alone_from = std::max(2, (limits_.deliveries_max + 1) / 2);
   while (from < to) {
     int64_t count = demand.exact ? std::min(to - from, demand.records) : to - from;
     if (count <= 0) return false;
     if (from == end_) {
-      const int64_t room = limits_.in_flight_max - (end_ - start_);
+      const int64_t room = limits_.in_flight_max - in_flight();
       if (room <= 0) return false;
       split(from + std::min(count, demand.exact ? room : room + kOvershootMax));
     }
     Range& r = split(from)->second;
     if (r.state == RecordState::available) {
-      const bool alone = r.deliveries >= alone_from;
+      const bool alone = limits_.is_delivered_alone(r.deliveries);
       if (alone && demand.any) {
         demand.records = 0;
         return false;
@@ -129,23 +165,41 @@ bool SharePartition::acquire_batch(Holder holder, Offset from, Offset to, Demand
 
 // --- the end of a delivery ---
 
+// Calls `delayed` for each offset from `from` to `to` that has a state in delayed_, and `in_order` for the stretches between.
+// Stops when one of them returns false.
+template <class InOrder, class Delayed>
+bool SharePartition::for_each_part(Offset from, Offset to, InOrder in_order, Delayed delayed) const {
+  while (from < to) {
+    const Offset open = std::min(delayed_.next_open(from), to);
+    if (open == from ? !delayed(from) : !in_order(from, open)) return false;
+    from = std::max(open, from + 1);
+  }
+  return true;
+}
+
 ErrorCode SharePartition::acknowledge(Holder holder, std::span<const Acknowledgement> acknowledgements,
                                       bool may_renew, Now now) {
   if (!well_formed(acknowledgements, may_renew)) return ErrorCode::invalid_request;
   for (const Acknowledgement& a : acknowledgements) {
-    if (!holds(holder, a.first, a.last)) return ErrorCode::invalid_record_state;
+    const bool is_held =
+        a.last.v < INT64_MAX &&
+        for_each_part(
+            a.first, a.last + 1, [&](Offset from, Offset to) { return holds(holder, from, to - 1); },
+            [&](Offset offset) { return delayed_.is_held_by(holder, offset); });
+    if (!is_held) return ErrorCode::invalid_record_state;
   }
   for (const Acknowledgement& a : acknowledgements) {
     for (auto run = a.types.begin(); run != a.types.end();) {
       const auto next = std::find_if(run, a.types.end(), [&](int8_t t) { return t != *run; });
       const Offset to = next == a.types.end() ? a.last + 1 : a.first + (next - a.types.begin());
       const auto type = static_cast<AcknowledgeType>(*run);
-      for_each_in(a.first + (run - a.types.begin()), to, [&](Range& r) {
-        if (type == AcknowledgeType::renew) {
-          r.lock_end_ms = now.mono_ms + limits_.lock_ms;
-        } else {
-          settle(r, type);
-        }
+      const auto in_order = [&](Offset from, Offset end) {
+        for_each_in(from, end, [&](Offset first, Range& r) { settle(first, r, type, now); });
+        return true;
+      };
+      for_each_part(a.first + (run - a.types.begin()), to, in_order, [&](Offset offset) {
+        delayed_.acknowledge(offset, type, now);
+        return true;
       });
       run = next;
     }
@@ -155,6 +209,8 @@ ErrorCode SharePartition::acknowledge(Holder holder, std::span<const Acknowledge
 }
 
 bool SharePartition::holds(Holder holder, Offset first, Offset last) const {
+  // Such a record may be waiting again, after an earlier leader has delivered it.
+  if (std::max(first, delayed_.first_offset()) < std::min(last + 1, start_)) return false;
   if (last < start_) return true;
   if (last >= end_) return false;
   return std::all_of(std::prev(ranges_.upper_bound(std::max(first, start_))), ranges_.upper_bound(last),
@@ -163,29 +219,34 @@ bool SharePartition::holds(Holder holder, Offset first, Offset last) const {
                      });
 }
 
-void SharePartition::release_all(Holder holder) {
+void SharePartition::release_all(Holder holder, Now now) {
+  delayed_.release_all(holder, now);
   for (auto& [first, r] : ranges_) {
-    if (r.state == RecordState::acquired && r.holder == holder) settle(r, AcknowledgeType::release);
+    if (r.state == RecordState::acquired && r.holder == holder)
+      settle(first, r, AcknowledgeType::release, now);
   }
   normalize();
 }
 
 void SharePartition::tick(Now now) {
+  delayed_.tick(now);
   for (auto& [first, r] : ranges_) {
-    if (r.state == RecordState::acquired && r.lock_end_ms <= now.mono_ms) settle(r, AcknowledgeType::release);
+    if (r.state == RecordState::acquired && r.lock_end_ms <= now.mono_ms)
+      settle(first, r, AcknowledgeType::release, now);
   }
   normalize();
 }
 
-void SharePartition::settle(Range& range, AcknowledgeType type) {
-  ASSERT(type != AcknowledgeType::renew && !is_complete(range.state));
-  if (type == AcknowledgeType::accept) {
-    range.state = RecordState::acknowledged;
-  } else if (type == AcknowledgeType::release && range.deliveries < limits_.deliveries_max) {
-    range.state = RecordState::available;
-  } else if (type != AcknowledgeType::gap && limits_.dead_letters) {
-    range.state = RecordState::archiving;
-  } else {
+void SharePartition::settle(Offset first, Range& range, AcknowledgeType type, Now now) {
+  ASSERT(!is_complete(range.state));
+  if (type == AcknowledgeType::renew) {
+    range.lock_end_ms = now.mono_ms + limits_.lock_ms;
+    return;
+  }
+  range.state = limits_.state_after(type, range.deliveries);
+  if (range.state == RecordState::available && limits_.redelivery_delay_ms > 0) {
+    for (Offset offset = first; offset < range.end; ++offset)
+      delayed_.add_released(offset, range.deliveries, now);
     range.state = RecordState::archived;
   }
   range.rejected = type == AcknowledgeType::reject;
@@ -204,12 +265,15 @@ std::vector<DeadRange> SharePartition::dead_ranges(int64_t records_max) const {
     out.push_back({first, first + count - 1, r.deliveries, r.rejected});
     records_max -= count;
   }
-  return out;
+  return out.empty() ? delayed_.dead_ranges(records_max) : out;
 }
 
 void SharePartition::archive(std::span<const DeadRange> written) {
-  for (const DeadRange& dead : written)
-    for_each_in(dead.first, dead.last + 1, [this](Range& r) { settle(r, AcknowledgeType::gap); });
+  for (const DeadRange& dead : written) {
+    if (delayed_.archive(dead)) continue;
+    for_each_in(dead.first, dead.last + 1,
+                [this](Offset first, Range& r) { settle(first, r, AcknowledgeType::gap); });
+  }
   normalize();
 }
 
@@ -222,24 +286,28 @@ void SharePartition::normalize() {
     ranges_.erase(ranges_.begin());
   }
   const auto kind = [](const Range& r) {
-    return std::tie(r.state, r.deliveries, r.rejected, r.holder, r.lock_end_ms);
+    return std::tie(r.state, r.deliveries, r.rejected, r.waits, r.holder, r.lock_end_ms);
   };
   first_available_.reset();
   next_deadline_ms_ = kNoDeadline;
+  waiting_count_ = 0;
   for (auto it = ranges_.begin(); it != ranges_.end();) {
     Range& r = it->second;
+    const Offset first = it->first;
     if (r.state == RecordState::available && !first_available_) first_available_ = it->first;
     if (r.state == RecordState::acquired) next_deadline_ms_ = std::min(next_deadline_ms_, r.lock_end_ms);
     for (++it; it != ranges_.end() && kind(it->second) == kind(r); it = ranges_.erase(it)) {
       r.end = it->second.end;
       r.changed |= it->second.changed;
     }
+    if (r.waits) waiting_count_ += r.end - first;
   }
   ASSERT(ranges_.empty() ? start_ == end_ : ranges_.rbegin()->second.end == end_);
 }
 
 State SharePartition::take_changes() {
-  State changes{start_};
+  delayed_.set_scanned_end(start_);
+  State changes{.start = start_, .delays = delayed_.take_changes()};
   for (auto& [first, r] : ranges_) {
     if (!std::exchange(r.changed, false)) continue;
     StateBatch batch{first, r.end - 1, r.state, r.deliveries};

@@ -4,6 +4,9 @@
 #include <queue>
 #include <tuple>
 
+#include "wire/reader.h"
+#include "wire/writer.h"
+
 namespace millrace::share {
 namespace {
 
@@ -14,9 +17,71 @@ struct LessAdvanced {
   bool operator()(const StateBatch& a, const StateBatch& b) const { return rank(a) < rank(b); }
 };
 
+constexpr int8_t kDelayFormat = 0;
+
 }  // namespace
 
+// format i8 | sequence, first, scanned end, released time, released offset, count: each i64
+// to the end, for each record: offset i64 | due time i64 | state i8 | deliveries i16
+Bytes DelayState::encode() const {
+  if (sequence == 0) return {};
+  wire::Writer out;
+  out.write_i8(kDelayFormat);
+  for (const int64_t number : {sequence, waiting.first.v, waiting.scanned_end.v, waiting.released.time_ms,
+                               waiting.released.offset.v, waiting.count})
+    out.write_i64(number);
+  for (const DelayedRecord& r : records) {
+    out.write_i64(r.offset.v);
+    out.write_i64(r.due_ms);
+    out.write_i8(static_cast<int8_t>(r.state));
+    out.write_i16(r.deliveries);
+  }
+  return out.take_bytes();
+}
+
+DelayState DelayState::decode(ByteView bytes) {
+  if (bytes.empty()) return {};
+  wire::Reader in(bytes);
+  const int8_t format = in.read_i8();
+  DelayState state{
+      in.read_i64(),
+      {Offset(in.read_i64()), Offset(in.read_i64()), {in.read_i64(), Offset(in.read_i64())}, in.read_i64()}};
+  while (in.remaining() > 0)
+    state.records.push_back(
+        {Offset(in.read_i64()), in.read_i64(), static_cast<RecordState>(in.read_i8()), in.read_i16()});
+  return in.ok() && format == kDelayFormat ? state : DelayState{-1};
+}
+
+void DelayState::merge(const DelayState& changes) {
+  if (changes.sequence <= sequence) return;
+  sequence = changes.sequence;
+  waiting = changes.waiting;
+  std::vector<DelayedRecord> merged;
+  std::ranges::set_union(changes.records, records, std::back_inserter(merged), {}, &DelayedRecord::offset,
+                         &DelayedRecord::offset);
+  std::erase_if(merged, [](const DelayedRecord& r) { return is_complete(r.state); });
+  records = std::move(merged);
+}
+
+bool DelayState::valid() const {
+  const auto is_possible = [](const DelayedRecord& r) {
+    return r.offset.v >= 0 && r.offset.v < INT64_MAX && r.due_ms >= 0 && r.deliveries >= 0 &&
+           r.deliveries < INT16_MAX && r.state >= RecordState::available && r.state <= RecordState::archived;
+  };
+  return sequence >= 0 && sequence < INT64_MAX && waiting.first.v >= 0 &&
+         waiting.first <= waiting.scanned_end && waiting.count >= 0 && waiting.count < INT64_MAX / 2 &&
+         records.size() <= kStateBatchesMax && std::ranges::all_of(records, is_possible) &&
+         std::ranges::adjacent_find(records, std::greater_equal(), &DelayedRecord::offset) == records.end();
+}
+
+Offset State::first_incomplete() const {
+  Offset first = start;
+  if (delays.waiting.first < delays.waiting.scanned_end) first = std::min(first, delays.waiting.first);
+  return delays.records.empty() ? first : std::min(first, delays.records.front().offset);
+}
+
 void State::merge(const State& changes) {
+  delays.merge(changes.delays);
   start = std::max(start, changes.start);
   std::vector<StateBatch> all;
   all.swap(batches);
@@ -47,7 +112,7 @@ void State::merge(const State& changes) {
 }
 
 bool State::valid() const {
-  return start >= kNoOffset && batches.size() <= kStateBatchesMax &&
+  return start >= kNoOffset && delays.valid() && batches.size() <= kStateBatchesMax &&
          std::ranges::all_of(batches, [](const StateBatch& b) {
            return b.first.v >= 0 && b.first <= b.last && b.last.v < INT64_MAX && b.deliveries >= 0 &&
                   b.deliveries < INT16_MAX && b.state >= RecordState::available &&

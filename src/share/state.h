@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/ids.h"
 #include "base/uuid.h"
 
@@ -42,12 +43,59 @@ struct StateBatch {
 /// Most batches in one State. A snapshot of this size fits into a record batch of 1 MiB.
 inline constexpr size_t kStateBatchesMax = 40'000;
 
+/// The place of a record with a delivery time in the order of delivery.
+struct Due {
+  int64_t time_ms = -1;  // wall clock
+  Offset offset = kNoOffset;
+  auto operator<=>(const Due&) const = default;
+};
+
+/// Describes any number of waiting records in constant space, because their times are in the log: a record from `first`
+/// to `scanned_end` waits exactly if its Due is greater than `released`.
+struct WaitingSpan {
+  Offset first{0};
+  Offset scanned_end{0};  // excluded; the headers from here on have not been looked at
+  Due released{};
+  int64_t count = 0;  // only for display
+  bool operator==(const WaitingSpan&) const = default;
+};
+
+/// An incomplete record that has left the order of offsets: its delivery time has come, or it waits for a redelivery.
+struct DelayedRecord {
+  Offset offset;
+  int64_t due_ms = 0;
+  RecordState state = RecordState::available;  // a complete state is the change that removes the record
+  int16_t deliveries = 0;
+  bool operator==(const DelayedRecord&) const = default;
+};
+
+/// The records that the rest of a State counts as archived, although they are still to be delivered.
+struct DelayState {
+  int64_t sequence = 0;  // of the write; 0 until the first delay. Writes apply in this order, each once.
+  WaitingSpan waiting{};
+  std::vector<DelayedRecord> records{};  // ascending
+  bool operator==(const DelayState&) const = default;
+
+  /// Empty for the sequence 0.
+  Bytes encode() const;
+  /// Malformed bytes give a state that is not valid.
+  static DelayState decode(ByteView bytes);
+  /// Whether `changes` are the next write, or repeat the last one.
+  bool accepts(const DelayState& changes) const {
+    return changes.sequence == sequence + 1 || (changes.sequence == sequence && changes.waiting == waiting);
+  }
+  void merge(const DelayState& changes);
+  bool valid() const;
+  int64_t count() const { return waiting.count + std::ssize(records); }
+};
+
 /// A whole state, or changes to one.
 struct State {
-  /// All records below this offset are complete. kNoOffset: not chosen yet, or unchanged.
+  /// All records below this offset are complete or in `delays`. kNoOffset: not chosen yet, or unchanged.
   Offset start = kNoOffset;
   /// Ascending and disjoint. Records in no batch were never delivered, or are unchanged.
   std::vector<StateBatch> batches{};
+  DelayState delays{};
   bool operator==(const State&) const = default;
 
   /// Adds `changes`, whose batches must be valid, but may overlap. For each record the more advanced state
@@ -57,6 +105,8 @@ struct State {
   bool valid() const;
   /// The number of complete records from `start` on, at most INT32_MAX. They do not count as lag (KIP-1226).
   int32_t complete_count() const;
+  /// The start offset that users see: no record below it is still to be delivered.
+  Offset first_incomplete() const;
 };
 
 /// Reads the fields StartOffset and StateBatches of a request, a response or a record.
@@ -67,6 +117,7 @@ State state_of(const Message& message) {
     state.batches.push_back({Offset(b.first_offset), Offset(b.last_offset),
                              static_cast<RecordState>(b.delivery_state), b.delivery_count});
   }
+  state.delays = DelayState::decode(message.delays);
   return state;
 }
 
@@ -74,6 +125,7 @@ State state_of(const Message& message) {
 template <class Message>
 void put_state(const State& state, Message& message) {
   message.start_offset = state.start.v;
+  message.delays = state.delays.encode();
   for (const StateBatch& b : state.batches)
     message.state_batches.push_back({b.first.v, b.last.v, static_cast<int8_t>(b.state), b.deliveries});
 }

@@ -21,6 +21,10 @@ void to_wire(const Own& own, Partition& p) {
   if constexpr (requires { p.state_batches; }) put_state(own.state, p);
   if constexpr (requires { p.delivery_complete_count = own.complete_count; })
     p.delivery_complete_count = own.complete_count;
+  if constexpr (requires { p.waiting_count = own.waiting_count; }) {
+    p.waiting_count = own.waiting_count;
+    p.passed_count = own.passed_count;
+  }
 }
 
 template <class Partition, class Own>
@@ -32,6 +36,10 @@ void from_wire(const Partition& p, Own& own) {
   if constexpr (requires { p.state_batches; }) own.state = state_of(p);
   if constexpr (requires { own.complete_count = p.delivery_complete_count; })
     own.complete_count = p.delivery_complete_count;
+  if constexpr (requires { own.waiting_count = p.waiting_count; }) {
+    own.waiting_count = p.waiting_count;
+    own.passed_count = p.passed_count;
+  }
 }
 
 }  // namespace millrace::share

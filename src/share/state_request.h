@@ -48,6 +48,9 @@ struct StateReply {
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
   State state{};
   int32_t complete_count = -1;
+  // Of a summary. Its start offset is State::first_incomplete(), and `complete_count` counts from State::start.
+  int64_t passed_count = 0;   // the offsets between these two
+  int64_t waiting_count = 0;  // DelayState::count()
 };
 
 }  // namespace millrace::share

@@ -84,6 +84,7 @@ class ShareOffsetsRun : public std::enable_shared_from_this<ShareOffsetsRun> {
       const share::StateReply& summary = summaries_[row.summary];
       if (summary.error != ErrorCode::none) return fail(ErrorCode::coordinator_not_available);
       row.out->start_offset = summary.state.start.v;
+      row.out->waiting_count = summary.waiting_count;
       row.out->leader_epoch = std::max(summary.leader_epoch.v, 0);
       const meta::Topic* topic = call_.view().image->topic(name.first);
       const auto number = static_cast<size_t>(name.second);
@@ -112,7 +113,9 @@ class ShareOffsetsRun : public std::enable_shared_from_this<ShareOffsetsRun> {
         if (row == rows_.end() || p.error_code != 0 || p.offset < 0) continue;
         const share::StateReply& summary = summaries_[row->second.summary];
         row->second.out->lag =
-            std::max<int64_t>(p.offset - summary.state.start.v - summary.complete_count, 0);
+            std::max<int64_t>(
+                p.offset - summary.state.start.v - summary.passed_count - summary.complete_count, 0) +
+            summary.waiting_count;
       }
     }
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/produce/schema_table.h"
+#include "broker/request/authorization.h"
 #include "broker/request/handler_context.h"
 #include "broker/request/internal_topics.h"
 #include "broker/request/leader_hints.h"
@@ -118,6 +119,11 @@ std::optional<AcceptedBatch> Produce::accept(const meta::Topic* known, uint64_t 
                   "the request is too large when decompressed; retry the remaining batches");
   const uint64_t inflated_before = codecs.inflated_bytes();
   Result<record::ValidatedBatch> valid = record::validate(records.view, rules, now, codecs, &record_errors);
+  // A dead letter has the headers of its record, which may have come from a mirror.
+  if (valid.code() == ErrorCode::invalid_record && from_broker(call_)) {
+    rules.has_delivery_times = false;
+    valid = record::validate(records.view, rules, now, codecs);
+  }
   inflation_left_ -= std::min<size_t>(inflation_left_, codecs.inflated_bytes() - inflated_before);
   if (!valid.ok()) {
     fail(tag, records_refused(index, valid.error(), record_errors));

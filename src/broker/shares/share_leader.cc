@@ -5,9 +5,11 @@
 #include "broker/request/handler_context.h"
 #include "broker/request/loop_state.h"
 #include "broker/shares/dead_letters.h"
+#include "broker/shares/delayed_reader.h"
 #include "broker/shares/share_read.h"
 #include "broker/shares/share_state_channel.h"
 #include "broker/tiering/remote_reads.h"
+#include "share/timed_batch.h"
 
 namespace millrace::broker {
 namespace {
@@ -20,10 +22,9 @@ constexpr uint64_t kShareComplaint = UINT64_MAX - 1;  // the kind of these warni
 constexpr size_t kShareColdBytes = 1 << 20;  // also brings the records of the next fetches into the cache
 constexpr size_t kShareColdBytesLeast = 64 * 1024;
 constexpr int64_t kDeadLettersAtOnce = 500;
-
-Offset readable_end(const partition::Offsets& offsets, partition::Isolation isolation) {
-  return isolation == partition::Isolation::read_committed ? offsets.last_stable : offsets.high_watermark;
-}
+constexpr int64_t kDelayedTickMs = 1'000;  // timers do not follow the wall clock when it is set
+constexpr int64_t kCopiesKeptMs = 30'000;  // these two count from the last fetch
+constexpr int64_t kWaitingKeptMs = 600'000;
 
 }  // namespace
 
@@ -89,6 +90,8 @@ void ShareLeader::close() {
 }
 
 bool ShareLeader::idle() const {
+  if (records_ && !records_->delayed().empty() && now().mono_ms - asked_mono_ms_ < kWaitingKeptMs)
+    return false;
   return !records_ || (records_->version() == stored_version_ && !archiving_ &&
                        records_->next_deadline_mono_ms() == kNoDeadline);
 }
@@ -163,12 +166,29 @@ void ShareLeader::confirm() {
 // --- fetches ---
 
 std::optional<Offset> ShareLeader::next_offset() const {
-  if (closed_ || !records_ || stored_version_ < needed_version_) return std::nullopt;
-  return records_->next_offset();
+  return may_deliver() ? records_->next_offset() : std::nullopt;
 }
 
+DelayedReader& ShareLeader::delayed_reader() {
+  if (delayed_) return *delayed_;
+  DelayedReader::Owner owner{[this] { return settings_->isolation; }, [this] { step_soon(); },
+                             [this](const Error& why, int& failures, std::function<void()> again) {
+                               retry("delayed records cannot be read", why, failures, std::move(again));
+                             }};
+  delayed_ =
+      std::make_shared<DelayedReader>(state_, partition_, epoch_, records_->delayed(), std::move(owner));
+  return *delayed_;
+}
+
+// A record that is due does not wait for the minimum size of a fetch.
 size_t ShareLeader::ready_bytes(size_t bytes_max) {
   partition_->rearm(watch_);
+  const Now time = now();
+  if (time.mono_ms - std::exchange(asked_mono_ms_, time.mono_ms) >= kCopiesKeptMs && delayed_) step_soon();
+  return delayed_ && may_deliver() && delayed_->has_due(time) ? bytes_max : ready_bytes_in_order(bytes_max);
+}
+
+size_t ShareLeader::ready_bytes_in_order(size_t bytes_max) {
   const std::optional<Offset> from = next_offset();
   if (!from) return 0;
   Result<partition::Offsets> offsets = partition_->offsets({epoch_});
@@ -179,7 +199,15 @@ size_t ShareLeader::ready_bytes(size_t bytes_max) {
 }
 
 Result<ShareDelivery> ShareLeader::acquire(share::Holder holder, share::Demand& demand, size_t bytes_max) {
-  ASSERT(next_offset().has_value());
+  // The two kinds of records take turns, so that a backlog of one does not hold up the other.
+  const bool had_turn = std::exchange(delivered_delayed_, false);
+  if (delayed_ && delayed_->has_due(now()) && (!had_turn || ready_bytes_in_order(1) == 0)) {
+    if (!check()) return ErrorCode::not_leader_or_follower;
+    delivered_delayed_ = true;
+    step_soon();
+    return delayed_->deliver(holder, demand, bytes_max, now());
+  }
+  if (!next_offset()) return ShareDelivery();
   const Offset from = *next_offset();
   // Partition::fetch() checks that all bytes are cached, so it is asked for little more than is needed.
   const int64_t wanted = std::min(demand.records, settings_->limits.in_flight_max);
@@ -228,10 +256,32 @@ ShareDelivery ShareLeader::acquire(share::Holder holder, share::Demand& demand, 
   ShareDelivery out;
   if (!next_offset() || read.to() <= read.from()) return out;
   record_bytes_ = read.record_bytes();
-  out.acquired = records_->acquire(holder, read.from(), read.to(), read.batches(), demand, now());
+  const std::optional<Offset> to = schedule(read);
+  if (!to) return {{}, {}, true};
+  out.acquired = records_->acquire(holder, read.from(), *to, read.batches(), demand, now());
   if (!out.acquired.empty()) out.records = read.records(out.acquired.front().first, out.acquired.back().last);
   step_soon();
   return out;
+}
+
+std::optional<Offset> ShareLeader::schedule(const ShareRead& read) {
+  const Now time = now();
+  const Offset first = records_->delayed().waiting().scanned_end();
+  std::vector<share::Due> times;
+  const auto add_times = [&](const record::BatchView& batch) {
+    share::for_each_timed_record(batch, state_.codecs,
+                                 [&](share::Due due, const auto& opened, const auto& record) {
+                                   if (due.offset < first) return;
+                                   times.push_back(due);
+                                   delayed_reader().offer(due, opened, record, time);
+                                 });
+  };
+  if (settings_->can_delay && partition_->config()->validation.has_delivery_times &&
+      !read.for_each_batch(first, add_times))
+    return std::nullopt;
+  const Offset to = records_->schedule(times, read.to(), time);
+  if (delayed_) delayed_->keep_offered_if_delayed();
+  return to;
 }
 
 void ShareLeader::acknowledge(share::Holder holder, std::span<const share::Acknowledgement> acknowledgements,
@@ -246,7 +296,7 @@ void ShareLeader::acknowledge(share::Holder holder, std::span<const share::Ackno
 
 void ShareLeader::release_all(share::Holder holder) {
   if (!records_) return;
-  records_->release_all(holder);
+  records_->release_all(holder, now());
   step_soon();
 }
 
@@ -264,7 +314,16 @@ void ShareLeader::step() {
     write(records_->take_changes(), records_->version());
   }
   if (!archiving_) write_dead_letters();
-  if (const int64_t due_ms = records_->next_deadline_mono_ms(); due_ms < lock_timer_ms_) {
+  int64_t due_ms = records_->next_deadline_mono_ms();
+  if (records_->delayed().is_used()) {
+    const Now time = now();
+    delayed_reader().step(time, time.mono_ms - asked_mono_ms_ < kCopiesKeptMs);
+    if (!records_->delayed().empty()) {
+      const int64_t wait_ms = records_->delayed().next_due_ms(time.wall_ms) - time.wall_ms;
+      due_ms = std::min(due_ms, time.mono_ms + std::min(wait_ms, kDelayedTickMs));
+    }
+  }
+  if (due_ms < lock_timer_ms_) {
     if (lock_timer_ms_ != kNoDeadline) state_.loop->cancel(lock_timer_);
     lock_timer_ms_ = due_ms;
     lock_timer_ = state_.loop->call_after(std::max<int64_t>(due_ms - now().mono_ms, 0), while_open([this] {

@@ -15,6 +15,7 @@
 
 namespace millrace::broker {
 
+class DelayedReader;
 class ShareRead;
 struct LoopState;
 
@@ -42,7 +43,7 @@ class ShareLeader final : public std::enable_shared_from_this<ShareLeader> {
   /// False if the leader epoch has ended or the state was fenced. The object is then closed for good.
   bool check();
   bool closed() const { return closed_; }
-  /// Whether nothing would be lost by destroying the object.
+  /// Whether nothing would be lost by destroying the object, and no search of the log is likely to be needed again.
   bool idle() const;
   /// Answers the acknowledgements that are stored or have waited too long. Call it about once a second.
   void end_waits();
@@ -84,6 +85,11 @@ class ShareLeader final : public std::enable_shared_from_this<ShareLeader> {
   void choose_start();
   void on_loaded(const share::State& stored);
   std::optional<Offset> next_offset() const;
+  bool may_deliver() const { return !closed_ && records_ && stored_version_ >= needed_version_; }
+  size_t ready_bytes_in_order(size_t bytes_max);
+  DelayedReader& delayed_reader();
+  /// Returns how far `read` may be acquired; nullopt if its records are not in the page cache.
+  std::optional<Offset> schedule(const ShareRead& read);
 
   void step_soon();
   void step();
@@ -102,6 +108,8 @@ class ShareLeader final : public std::enable_shared_from_this<ShareLeader> {
   Offset latest_ = kNoOffset;  // the end of the log at the first fetch
   int32_t state_epoch_ = 0;
   std::optional<share::SharePartition> records_;  // nullopt while loading
+  std::shared_ptr<DelayedReader> delayed_;        // null until a record is delayed
+  int64_t asked_mono_ms_ = 0;                     // when a fetch last looked for records
   uint64_t stored_version_ = 0;
   uint64_t needed_version_ = 0;  // nothing is delivered before this version is stored
   std::deque<Wait> waits_;
@@ -112,6 +120,7 @@ class ShareLeader final : public std::enable_shared_from_this<ShareLeader> {
   int state_failures_ = 0;  // consecutive ones
   int dead_letter_failures_ = 0;
   bool step_posted_ = false;
+  bool delivered_delayed_ = false;  // in the last turn
   bool writing_ = false;
   bool archiving_ = false;
   bool closed_ = false;

@@ -55,6 +55,24 @@ void ShareRead::add(const log::BatchHeader& header, const std::vector<log::Abort
   to_ = header.next_offset();
 }
 
+bool ShareRead::for_each_batch(Offset first,
+                               const std::function<void(const record::BatchView&)>& visit) const {
+  const auto skipped = static_cast<size_t>(
+      std::ranges::lower_bound(batches_, first, {}, &share::LogBatch::last) - batches_.begin());
+  if (skipped == batches_.size()) return true;
+  const size_t begin = places_[skipped].first;
+  Bytes copy(region_ ? places_.back().second - begin : 0);
+  if (region_) {
+    const auto got = region_->file->read_at_cached(region_->position + begin, copy);
+    if (!got || *got != copy.size()) return false;
+  }
+  const ByteView bytes = region_ ? ByteView(copy) : memory_.view().subspan(begin);
+  for (const auto& [from, to] : std::span(places_).subspan(skipped)) {
+    if (const auto batch = record::BatchView::parse(bytes.subspan(from - begin, to - from))) visit(*batch);
+  }
+  return true;
+}
+
 Payload ShareRead::records(Offset first, Offset last) const {
   const auto place_of = [this](Offset offset) {
     const auto batch =

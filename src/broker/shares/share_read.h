@@ -1,16 +1,22 @@
 // One read of a partition's log for a ShareFetch. A share group acquires records by offset, so the broker
-// needs the offsets of the batches. Only their headers are decoded; the records stay in the page cache, or in
+// needs the offsets of the batches. The records are sent from the page cache, or from
 // the buffer of a cold read.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <vector>
 
 #include "partition/verified_reads.h"
+#include "record/batch.h"
 #include "share/share_partition.h"
 
 namespace millrace::broker {
+
+inline Offset readable_end(const partition::Offsets& offsets, partition::Isolation isolation) {
+  return isolation == partition::Isolation::read_committed ? offsets.last_stable : offsets.high_watermark;
+}
 
 class ShareRead {
  public:
@@ -28,6 +34,8 @@ class ShareRead {
   /// The log's bytes from the batch that holds `first` to the one that holds `last`. Both must be in
   /// batches().
   Payload records(Offset first, Offset last) const;
+  /// Visits those of batches() that end at or after `first`. False if they are not in the page cache.
+  bool for_each_batch(Offset first, const std::function<void(const record::BatchView&)>& visit) const;
   /// The average size of a record, rounded up; 0 if nothing was read.
   size_t record_bytes() const { return offsets_ == 0 ? 0 : bytes_ / offsets_ + 1; }
 

@@ -18,6 +18,7 @@ struct BrokerConfig;
 /// The configured values, and the same values in the types that other modules take.
 struct ShareSettings : meta::ShareGroupConfig {
   share::DeliveryLimits limits{};
+  bool can_delay = false;  // all coordinators can store share::DelayState
   partition::Isolation isolation = partition::Isolation::read_uncommitted;
 };
 

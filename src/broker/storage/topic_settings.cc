@@ -78,6 +78,8 @@ partition::PartitionConfig partition_config_of(const meta::TopicConfig& c, Broke
     if (levels.min != levels.max) out.validation.compression_level = c.validation.compression_level;
   }
   out.validation.open_compressed = c.validation.open_compressed;
+  out.validation.has_delivery_times = c.validation.has_delivery_times;
+  out.validation.retention_ms = c.log.delete_policy ? c.log.retention_ms : -1;
   out.fsync = c.fsync;
   out.flush_messages = c.flush_messages;
   out.flush_ms = c.flush_ms;

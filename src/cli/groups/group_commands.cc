@@ -140,12 +140,16 @@ Result<ExitCode> execute(const GroupDescribe& options, const CommandContext& con
     const Result<DeadLetters> dead =
         described->type == "share" ? dead_letters_of(*session, name) : ErrorCode::not_found;
     if (dead.ok()) one["dead_letters"] = {{"topic", dead->topic}, {"count", dead->count}};
+    int64_t waiting = 0;
+    for (const auto& [where, count] : described->waiting) waiting += count;
+    if (described->type == "share") one["waiting_records"] = waiting;
     all.push_back(std::move(one));
     if (!text.empty()) text += "\n";
     text += fmt::format("{}  {}  {}  lag {}{}{}\n", printable(name), printable(described->state),
                         counted(described->members.size(), "member"), whole ? "" : "at least ", total_lag,
                         described->assignor.empty() ? "" : "  assignor " + printable(described->assignor));
     if (table.size() > 0) text += table.text();
+    if (waiting > 0) text += fmt::format("the lag includes {}\n", counted(waiting, "delayed record"));
     if (dead.ok() && dead->count > 0)
       text += fmt::format("{} in {}\n", counted(dead->count, "dead letter"), printable(dead->topic));
   }

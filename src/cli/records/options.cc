@@ -7,6 +7,7 @@
 #include "cli/records/replay_command.h"
 #include "cli/records/schema_commands.h"
 #include "io/posix_clock.h"
+#include "record/delivery_time.h"
 
 namespace millrace::cli {
 namespace {
@@ -17,6 +18,23 @@ std::string to_unix_ms(std::string& time) {
   const Result<int64_t> ms = parse_time(time, io::PosixClock().now().wall_ms);
   if (!ms.ok()) return ms.error().message;
   time = std::to_string(*ms);
+  return "";
+}
+
+/// Returns the error message, if any.
+std::string to_delivery_ms(std::string& time) {
+  const std::optional<int64_t> ms = record::parse_delivery_time(time);
+  if (!ms)
+    return time + " is neither Unix milliseconds nor a time with a zone, such as 2027-03-01T09:00+01:00";
+  time = std::to_string(*ms);
+  return "";
+}
+
+/// Returns the error message, if any.
+std::string to_delay_ms(std::string& duration) {
+  const Result<int64_t> ms = parse_duration(duration);
+  if (!ms.ok()) return ms.error().message;
+  duration = std::to_string(*ms);
   return "";
 }
 
@@ -107,6 +125,15 @@ void add_produce(CommandTable& table) {
                 "unless a JSON line has one)")
       ->type_name("TIME")
       ->transform(CLI::Validator(to_unix_ms, ""));
+  CLI::Option* deliver_at =
+      c->add_option("--deliver-at", o.deliver_at_ms,
+                    "Share groups get the records at this time, such as 2027-03-01T09:00+01:00")
+          ->type_name("TIME")
+          ->transform(CLI::Validator(to_delivery_ms, ""));
+  c->add_option("--delay", o.delay_ms, "Share groups get each record after this time, such as 10m")
+      ->type_name("DURATION")
+      ->transform(CLI::Validator(to_delay_ms, ""))
+      ->excludes(deliver_at);
   c->add_flag("--allow-expired", o.allows_expired,
               "Also send records that are older than the topic's retention");
   add_record_schemas(table, c, o.schemas,

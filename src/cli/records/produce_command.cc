@@ -20,7 +20,10 @@
 #include "cli/topics/topic_names.h"
 #include "cli/units.h"
 #include "client/admin/expiry_check.h"
+#include "io/posix_clock.h"
 #include "io/posix_error.h"
+#include "platform/serde/time/iso_time.h"
+#include "record/delivery_time.h"
 
 namespace millrace::cli {
 namespace {
@@ -178,6 +181,9 @@ client::ProducerRecord bare_record(const Produce& options) {
     const auto pair = parse_pair(text);
     if (pair.ok()) r.headers.emplace_back(pair->first, to_bytes(pair->second));
   }
+  const int64_t due_ms =
+      options.delay_ms >= 0 ? io::PosixClock().now().wall_ms + options.delay_ms : options.deliver_at_ms;
+  if (due_ms >= 0) r.headers.emplace_back(record::kDeliverAt, to_bytes(serde::iso_time(due_ms)));
   return r;
 }
 

@@ -32,6 +32,8 @@ struct Produce {
   bool idempotent = false;  // --idempotent; implied by acks=all unless `may_repeat` is set
   bool may_repeat = false;  // --no-idempotent: retries may create duplicates
   int64_t timestamp_ms = -1;
+  int64_t deliver_at_ms = -1;
+  int64_t delay_ms = -1;           // from the time at which each record is read
   std::string encoding = "UTF-8";  // of lines; or "binary"
   bool empty_is_null = false;
   bool allows_expired = false;  // records that are older than the retention of the topic

@@ -91,6 +91,7 @@ Result<GroupDescription> describe_share_group(Session& session, const std::strin
       const TopicPartition where{topic.topic_name, p.partition_index};
       out.offsets[where].offset = p.error_code == 0 ? p.start_offset : -1;
       if (p.error_code == 0 && p.lag >= 0) out.lags[where] = p.lag;
+      if (p.waiting_count > 0) out.waiting[where] = p.waiting_count;
     }
   }
   return out;

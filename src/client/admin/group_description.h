@@ -32,6 +32,8 @@ struct GroupDescription {
   GroupOffsets offsets;              // the committed offsets; of a share group, the start offsets
   /// Share groups only: the lag that the broker reports. It excludes records acknowledged out of order.
   std::map<TopicPartition, int64_t> lags;
+  /// Share groups only: the part of the lag that has a delivery time or waits for a redelivery.
+  std::map<TopicPartition, int64_t> waiting;
 
   /// The lag of a partition that is in `offsets` and has the high watermark `end`.
   int64_t lag(const TopicPartition& where, int64_t end) const;

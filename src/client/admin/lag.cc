@@ -39,6 +39,8 @@ constexpr LagReason kLagHotPartition{
 constexpr LagReason kLagSlow{
     "slow",
     "Records arrive at least as fast as the member processes them. Add members, or make them faster."};
+constexpr LagReason kLagDelayed{
+    "delayed", "Most of the lag is records with a delivery time, or with a delay before their redelivery."};
 constexpr LagReason kLagCatchingUp{"catching_up", "The lag is shrinking."};
 
 struct LagEvidence {
@@ -47,6 +49,7 @@ struct LagEvidence {
   bool rebalancing = false;
   bool throttled = false;
   bool hot = false;
+  bool delayed = false;
 
   int64_t produced() const { return first.end < 0 ? 0 : std::max<int64_t>(second.end - first.end, 0); }
   bool had_member() const { return !first.owners.empty() || !second.owners.empty(); }
@@ -67,6 +70,7 @@ struct LagEvidence {
       return &kLagRebalancing;
     if (second.owners.empty() && second.committed <= first.committed) return &kLagNoMember;
     if (!had_member()) return &kLagMovedOutside;
+    if (delayed) return &kLagDelayed;
     if (second.last_stable >= 0 && second.last_stable < first.end && second.committed <= second.last_stable &&
         reached(second.last_stable))
       return &kLagOpenTransaction;
@@ -158,6 +162,7 @@ LagExplanation explain_lag(GroupReading first, const GroupReading& second, const
       p.clients += (p.clients.empty() ? "" : ",") + client_id;
     }
     if (now.committed >= 0 && now.end >= 0) p.lag = second.group.lag(at, now.end);
+    e.delayed = second.group.waiting.contains(at) && 2 * second.group.waiting.at(at) > p.lag;
     out.total += p.lag.value_or(0);
     if (const LagReason* why = e.reason()) {
       p.reason = why->name;

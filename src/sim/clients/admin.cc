@@ -109,6 +109,10 @@ void SimAdmin::configure_share_group() {
   };
   set("share.auto.offset.reset", "earliest");
   set("share.delivery.count.limit", std::to_string(world_.knobs.coordinated.share_delivery_limit));
+  if (const int64_t delay_ms = world_.knobs.coordinated.share_redelivery_delay_ms; delay_ms > 0) {
+    set("share.redelivery.delay.ms", std::to_string(delay_ms));
+    set("share.redelivery.delay.max.ms", std::to_string(4 * delay_ms));
+  }
   if (!world_.knobs.coordinated.share_read_committed) set("share.isolation.level", "read_uncommitted");
   client().call<wire::IncrementalAlterConfigsRequest>(
       client::Target::controller(), std::move(request), {}, nullptr, [this](const auto& r) {

@@ -151,6 +151,15 @@ void draw_coordinated(uint64_t seed, uint64_t chosen, Knobs& k) {
   if (c.consumer_group || c.share_group) k.workload.group_members /= 2;
 }
 
+// Only with correct clocks can a consumer tell that a record is early.
+void draw_delays(uint64_t seed, Knobs& k) {
+  Dice dice(seed, "delay knobs");
+  if (!k.coordinated.share_group || !k.clocks_agree() || k.faults.one_clock || !dice.percent(70)) return;
+  k.coordinated.share_delay_ms_max = dice.skewed(200, 15'000);
+  k.coordinated.share_redelivery_delay_ms = dice.percent(50) ? dice.between(1, 500) : 0;
+  k.log.segment_bytes = std::max(k.log.segment_bytes, 32'768);  // the state of a share-partition must fit
+}
+
 void draw_tier(uint64_t seed, bool is_chosen, Knobs& k) {
   Dice dice(seed, "tier knobs");
   TierKnobs& t = k.tier;
@@ -237,6 +246,7 @@ Knobs draw_knobs(uint64_t full_seed) {
   draw_tier(seed, full_seed / kRandomSeeds >= 10, k);
   draw_operator(seed, k);
   draw_wrong_node(seed, k);
+  draw_delays(seed, k);
   // The largest batch of a producer must fit.
   k.log.segment_bytes =
       std::max(k.log.segment_bytes, 4'096 + k.workload.records_max * k.workload.value_bytes_max);
@@ -287,6 +297,8 @@ std::string describe(const Knobs& k) {
   if (k.coordinated.transactions) guests += " transactions,";
   if (k.coordinated.consumer_group) guests += " a KIP-848 group,";
   if (k.coordinated.share_group) guests += " a share group,";
+  if (k.coordinated.share_delay_ms_max > 0)
+    guests += fmt::format(" delivery times up to {} ms ahead,", k.coordinated.share_delay_ms_max);
   if (k.tier.tiers_topics) guests += " tiered storage,";
   if (k.tier.backup_interval_ms >= 0) guests += " restore points,";
   if (k.racks) guests += " two racks,";

@@ -90,6 +90,8 @@ struct CoordinatedKnobs {
   bool share_read_committed = false;
   int64_t share_lock_ms = 2'000;
   int16_t share_delivery_limit = 10;
+  int64_t share_delay_ms_max = 0;  // of the header deliver-at; 0: no record has one
+  int64_t share_redelivery_delay_ms = 0;
 
   bool any() const { return transactions || consumer_group || share_group; }
 };

@@ -1,6 +1,7 @@
 #include "sim/clients/sent_batch.h"
 
 #include "base/binary/endian.h"
+#include "record/delivery_time.h"
 #include "wire/messages/init_producer_id.h"
 
 namespace millrace::sim {
@@ -56,6 +57,11 @@ void invoke_send(World& world, Dice& dice, const std::string& producer, int64_t 
       builder.append(wall_ms, as_bytes(key),
                      item.tombstone ? record::OptionalBytes() : record::OptionalBytes(ByteView(value)),
                      std::span(&number, 1));
+    } else if (const int64_t ahead_ms = world.knobs.coordinated.share_delay_ms_max;
+               ahead_ms > 0 && dice.percent(50)) {
+      const std::string time = std::to_string(wall_ms + dice.between(0, ahead_ms + 100) - 100);
+      const record::Header deliver_at{as_bytes(record::kDeliverAt), as_bytes(time)};
+      builder.append(wall_ms, std::nullopt, ByteView(value), std::span(&deliver_at, 1));
     } else {
       builder.append(wall_ms, std::nullopt, ByteView(value));
     }

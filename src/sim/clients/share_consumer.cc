@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "record/batch_iterator.h"
+#include "record/delivery_time.h"
 #include "sim/clients/sent_batch.h"
 #include "wire/messages/share_acknowledge.h"
 #include "wire/messages/share_fetch.h"
@@ -14,16 +15,21 @@ namespace {
 
 enum class Acknowledgement : int8_t { gap, accept, release, reject };
 
-/// The values of the records by offset, up to the first damaged batch.
-std::map<int64_t, check::Value> values_by_offset(ByteView bytes) {
-  std::map<int64_t, check::Value> values;
+struct SharedRecord {
+  check::Value value = check::kUnknown;
+  std::optional<int64_t> deliver_at_ms;
+};
+
+/// The records by offset, up to the first damaged batch.
+std::map<int64_t, SharedRecord> values_by_offset(ByteView bytes) {
+  std::map<int64_t, SharedRecord> values;
   record::BatchIterator batches(bytes);
   for (auto batch = batches.next(); batch.ok() && *batch && (*batch)->crc_matches(); batch = batches.next()) {
     if ((*batch)->is_control()) continue;
     record::RecordReader reader((*batch)->records(), (*batch)->record_count());
     record::Record r;
     for (auto more = reader.next(r); more.ok() && *more; more = reader.next(r))
-      values[(*batch)->base_offset().v + r.offset_delta] = value_of(r);
+      values[(*batch)->base_offset().v + r.offset_delta] = {value_of(r), record::delivery_time_of(r)};
   }
   return values;
 }
@@ -269,7 +275,7 @@ void SimShareConsumer::fetched(Recorder::Id operation, const wire::ShareFetchRes
       if (p.error_code != 0)
         note_answer(client::Target::leader(kTopic, 0), wire::ShareFetchRequest::kApiKey,
                     error_from_wire(p.error_code));
-      const std::map<int64_t, check::Value> values = values_by_offset(p.records.view);
+      const std::map<int64_t, SharedRecord> values = values_by_offset(p.records.view);
       check::Item item;
       item.partition = world_.recorder.partition(kTopic, p.partition_index);
       item.epoch = exchange_epoch(p.partition_index);
@@ -278,7 +284,13 @@ void SimShareConsumer::fetched(Recorder::Id operation, const wire::ShareFetchRes
         item.deliveries = range.delivery_count;
         for (item.offset = range.first_offset; item.offset <= range.last_offset; ++item.offset) {
           const auto value = values.find(item.offset);
-          item.value = value == values.end() ? check::kUnknown : value->second;
+          item.value = value == values.end() ? check::kUnknown : value->second.value;
+          if (value != values.end() && value->second.deliver_at_ms) {
+            world_.count("share records delivered with a time");
+            if (const int64_t early_ms = *value->second.deliver_at_ms - clock_.now().wall_ms; early_ms > 0)
+              world_.fail(fmt::format("early: {} got {}-{} offset {} {} ms before its time", name_, kTopic,
+                                      p.partition_index, item.offset, early_ms));
+          }
           session.held[p.partition_index].push_back(item);
           if (value != values.end()) items.push_back(item);
         }

@@ -78,7 +78,8 @@ std::string CoordinatedClients::undrained(int64_t since_us) const {
     const auto at = share_activity_.find(i);
     const ShareActivity seen = at == share_activity_.end() ? ShareActivity() : at->second;
     // A leader that still waits for the share coordinator answers without records, too.
-    const int64_t silence_ms = k.share_lock_ms + (seen.works ? 2'000 : 20'000);
+    const int64_t silence_ms = k.share_lock_ms + k.share_delay_ms_max + 4 * k.share_redelivery_delay_ms +
+                               (seen.works ? 2'000 : 20'000);
     if (seen.fetched_us < std::max(since_us, seen.delivered_us) + silence_ms * 1'000)
       return fmt::format("the share group does not reach the end of {}-{}", SimShareConsumer::kTopic, i);
   }

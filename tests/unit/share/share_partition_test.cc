@@ -101,7 +101,7 @@ TEST_CASE("a record is delivered five times, from the fourth time alone") {
   Queue q;
   for (const char* expected : {"0-9/1 ", "0-9/2 ", "0-9/3 ", "0-0/4 ", "0-0/5 ", "1-1/4 "}) {
     CHECK(q.take(kOne, {10}) == expected);
-    q.records.release_all(kOne);
+    q.records.release_all(kOne, q.now);
   }
   CHECK(q.take(kOne, {.records = 10, .any = true}).empty());
 }

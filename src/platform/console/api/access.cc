@@ -111,14 +111,16 @@ Answer check_access(const Call& call) {
              client::describe_acls(
                  call.session(), {{asked.resource_type, asked.resource_name, security::PatternType::match}}));
   const security::Operations wanted = security::bit_of(asked.operation);
-  TRY_ASSIGN(const auto assignments, client::describe_acls(call.session(), {{.operation = security::Operation::all}}));
+  TRY_ASSIGN(const auto assignments,
+             client::describe_acls(call.session(), {{.operation = security::Operation::all}}));
   security::AclSet assigned;
   for (const Acl& acl : assignments) {
     if (security::is_role_assignment(acl) && security::check(acl).ok()) assigned.insert(acl);
   }
   std::vector<std::string> groups;
   const std::string listed = call.text("groups");
-  for (const std::string_view group : split_list(listed)) groups.push_back(std::string(security::kGroupType).append(group));
+  for (const std::string_view group : split_list(listed))
+    groups.push_back(std::string(security::kGroupType).append(group));
   const security::AclSet::Roles roles = assigned.roles_of(asked.principal, groups);
   Json allowing = Json::array(), denying = Json::array();
   for (const Acl& acl : acls) {
