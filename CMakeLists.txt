@@ -13,7 +13,7 @@ add_subdirectory(proto)
 
 # The modules, layer by layer: a module links only what scripts/check/layers.txt allows it to include.
 foreach(module base security io wire raft link record log meta control group share txn replica tier partition ledger
-             client broker net check platform/http platform/blocking platform/serde platform/service platform/registry platform/rest
+             client broker net check platform/http platform/serde platform/aws platform/blocking platform/service platform/registry platform/rest
              platform/streams platform/connect platform/sql platform/connectors platform/search platform/console server sim cli)
   add_subdirectory(src/${module})
 endforeach()

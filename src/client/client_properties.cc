@@ -37,9 +37,10 @@ Result<ClientProperties> client_properties_of(PropertyValues values, const secur
       values.emplace(java, found->second);
   }
   const auto url = values.find("sasl.oauthbearer.token.endpoint.url");
+  std::function<Result<std::string>()> read_token;
   if (url != values.end() && url->second.starts_with("file:")) {
-    TRY_ASSIGN(values["sasl.oauthbearer.token"],
-               security::resolve_secrets("${" + url->second + "}", sources));
+    read_token = std::bind_front(security::resolve_secrets, "${" + url->second + "}", sources);
+    TRY_ASSIGN(values["sasl.oauthbearer.token"], read_token());
     values.erase(url);
   }
   const auto value_of = [&values](std::string_view key) {
@@ -72,6 +73,17 @@ Result<ClientProperties> client_properties_of(PropertyValues values, const secur
   }
   if (sasl) {
     TRY_ASSIGN(out.login, security::parse_login_config(text_of));
+    if (out.login->iam && !out.tls)
+      return Error(ErrorCode::invalid_config, "a login with IAM needs security.protocol=SASL_SSL");
+    // The owner of the file replaces the token before it expires. Meanwhile the file may be missing or empty.
+    if (read_token) {
+      out.login->bearer_token = [read_token]() -> Result<std::string> {
+        Result<std::string> token = read_token();
+        if (token && !token->empty()) return token;
+        return Error(ErrorCode::timed_out,
+                     token ? "the file with the token is empty" : token.error().message);
+      };
+    }
   }
   return out;
 }

@@ -28,7 +28,7 @@ struct ClientProperties {
 };
 
 /// `sources` resolves references such as ${env:NAME}, and reads the token that a `file:` URL in
-/// sasl.oauthbearer.token.endpoint.url names. Errors: invalid_config, and those of parse_properties().
+/// sasl.oauthbearer.token.endpoint.url names, again for each login. Errors: invalid_config, and those of parse_properties().
 /// Messages contain no secret.
 Result<ClientProperties> parse_client_properties(std::string_view text,
                                                  const security::SecretSources& sources);

@@ -26,8 +26,8 @@ Result<http::Credentials> cluster_login_for_http(const client::ClientProperties&
       std::ranges::all_of(split_list(urls), [](std::string_view url) { return url.starts_with("https://"); });
   if (!properties.login || !encrypted) return http::Credentials{};
   const security::LoginConfig& login = *properties.login;
-  if (login.mechanism == security::SaslMechanism::gssapi)
-    return http::Credentials{};  // the services do not take tickets
+  if (login.mechanism == security::SaslMechanism::gssapi || login.iam)
+    return http::Credentials{};  // the services take neither tickets nor AWS's signatures
   if (login.mechanism != security::SaslMechanism::oauthbearer)
     return http::Credentials{Kind::basic, login.user, login.password};
   TRY_ASSIGN(const std::string token,

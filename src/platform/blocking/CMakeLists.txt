@@ -1,1 +1,1 @@
-millrace_module(blocking DEPS client net http PRIVATE_LIBS nlohmann_json::nlohmann_json)
+millrace_module(blocking DEPS client net http aws PRIVATE_LIBS nlohmann_json::nlohmann_json)

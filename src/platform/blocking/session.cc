@@ -97,6 +97,9 @@ Result<SessionSetup> SessionSetup::load(const client::ClientProperties& properti
   if (std::optional<security::LoginConfig> login = properties.login) {
     if (login->mechanism == security::SaslMechanism::gssapi) TRY(net::log_in_by_kerberos(*login));
     if (!login->token_endpoint.url.empty()) login->bearer_token = tokens_from(login->token_endpoint);
+    if (login->iam) {
+      TRY_ASSIGN(login->bearer_token, tokens_from(*login->iam, properties.bootstrap));
+    }
     c.login = login_of(std::move(*login));
   }
   if (!properties.client_id.empty()) c.client_id = properties.client_id;

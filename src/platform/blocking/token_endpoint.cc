@@ -8,6 +8,8 @@
 #include "base/strings/text.h"
 #include "io/background_call.h"
 #include "io/posix_clock.h"
+#include "platform/aws/credentials.h"
+#include "platform/aws/msk_token.h"
 #include "platform/http/client.h"
 
 namespace millrace::blocking {
@@ -59,9 +61,22 @@ FetchedToken fetch_token(const security::TokenEndpoint& endpoint) {
                    io::PosixClock().now().mono_ms + kTokenRetryMs)};
 }
 
+// The key is kept for long, but a token only briefly: MSK ends a session when its token or its key expires.
+FetchedToken sign_token(aws::Credentials& credentials, const std::string& region) {
+  const Trace silent;
+  const Result<aws::AccessKey> key = credentials.key({silent, io::PosixClock().now().wall_ms});
+  const Now now = io::PosixClock().now();
+  if (key) return {aws::msk_token(region, *key, now.wall_ms), now.mono_ms + kTokenRetryMs};
+  return {
+      Error(key.code() == ErrorCode::closed ? ErrorCode::timed_out : ErrorCode::sasl_authentication_failed,
+            "the login with IAM has failed: " + key.error().message),
+      now.mono_ms + kTokenRetryMs};
+}
+
 class EndpointTokens {
  public:
-  explicit EndpointTokens(security::TokenEndpoint endpoint) : endpoint_(std::move(endpoint)) {}
+  /// `fetch` runs on another thread, one call at a time.
+  explicit EndpointTokens(std::function<FetchedToken()> fetch) : fetch_(std::move(fetch)) {}
 
   Result<std::string> current() {
     const std::lock_guard lock(mutex_);
@@ -69,14 +84,12 @@ class EndpointTokens {
     if (call_ && fetched == nullptr) return security::kCredentialsPending;
     if (fetched != nullptr && fetched->ok() && io::PosixClock().now().mono_ms < (*fetched)->stale_ms)
       return (*fetched)->token;
-    call_.emplace([endpoint = endpoint_](const std::stop_token&) {
-      return Result<FetchedToken>(fetch_token(endpoint));
-    });
+    call_.emplace([fetch = fetch_](const std::stop_token&) { return Result<FetchedToken>(fetch()); });
     return security::kCredentialsPending;
   }
 
  private:
-  const security::TokenEndpoint endpoint_;
+  const std::function<FetchedToken()> fetch_;
   std::mutex mutex_;
   std::optional<io::BackgroundCall<FetchedToken>> call_;
 };
@@ -84,7 +97,22 @@ class EndpointTokens {
 }  // namespace
 
 std::function<Result<std::string>()> tokens_from(security::TokenEndpoint endpoint) {
-  return std::bind_front(&EndpointTokens::current, std::make_shared<EndpointTokens>(std::move(endpoint)));
+  return std::bind_front(&EndpointTokens::current,
+                         std::make_shared<EndpointTokens>(std::bind_front(fetch_token, std::move(endpoint))));
+}
+
+Result<std::function<Result<std::string>()>> tokens_from(const security::IamLogin& login,
+                                                         std::string_view bootstrap) {
+  using Source = aws::CredentialsConfig::Source;
+  TRY_ASSIGN(const std::string region, aws::msk_region(bootstrap));
+  const auto credentials = std::make_shared<aws::Credentials>(
+      aws::CredentialsConfig{.source = login.profile.empty() ? Source::any : Source::profile,
+                             .role = {login.role_arn, login.role_session_name, login.role_external_id},
+                             .region = login.sts_region.empty() ? region : login.sts_region,
+                             .profile = login.profile});
+  const auto tokens =
+      std::make_shared<EndpointTokens>([credentials, region] { return sign_token(*credentials, region); });
+  return std::function<Result<std::string>()>(std::bind_front(&EndpointTokens::current, tokens));
 }
 
 Result<std::string> one_token_from(const security::TokenEndpoint& endpoint) {

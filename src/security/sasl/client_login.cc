@@ -59,10 +59,24 @@ Result<LoginConfig> parse_login_config(const PropertyText& property) {
       !(property("sasl.kerberos.service.name") + property("sasl.kerberos.keytab")).empty();
   const std::string name =
       first_given({property("sasl.mechanism"), property("sasl.mechanisms"), has_kerberos ? "GSSAPI" : ""});
+  // MSK takes the same credentials by OAUTHBEARER, so its own mechanism is not needed.
+  if (name == "AWS_MSK_IAM" ||
+      (name == "OAUTHBEARER" &&
+       property("sasl.login.callback.handler.class").ends_with(".IAMOAuthBearerLoginCallbackHandler"))) {
+    TRY_ASSIGN(JaasOptions options, parse_jaas(jaas));
+    if (options.contains("awsRoleAccessKeyId"))
+      return Error(ErrorCode::invalid_config,
+                   "awsRoleAccessKeyId is not supported; put the key into an AWS profile");
+    return LoginConfig{
+        .mechanism = SaslMechanism::oauthbearer,
+        .iam = IamLogin{options["awsProfileName"], options["awsRoleArn"], options["awsRoleSessionName"],
+                        options["awsRoleExternalId"], options["awsStsRegion"]}};
+  }
   const auto mechanism = sasl_mechanism_named(name);
   if (!mechanism)
-    return Error(ErrorCode::invalid_config,
-                 "sasl.mechanism must be PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI");
+    return Error(
+        ErrorCode::invalid_config,
+        "sasl.mechanism must be PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER, GSSAPI or AWS_MSK_IAM");
   LoginConfig config{.mechanism = *mechanism};
   TRY_ASSIGN(JaasOptions options, parse_jaas(jaas));
   if (*mechanism == SaslMechanism::oauthbearer) {

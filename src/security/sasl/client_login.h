@@ -49,6 +49,15 @@ struct TokenEndpoint {
   bool url_encodes_login = false;
 };
 
+/// A login at Amazon MSK with the AWS credentials of this process. The options are those of AWS's IAMLoginModule.
+struct IamLogin {
+  std::string profile{};
+  std::string role_arn{};
+  std::string role_session_name{};
+  std::string role_external_id{};
+  std::string sts_region{};
+};
+
 struct LoginConfig {
   SaslMechanism mechanism = SaslMechanism::scram_sha_512;
   std::string user{};
@@ -61,9 +70,10 @@ struct LoginConfig {
   std::string forwarded_for{};
   /// OAUTHBEARER: pairs that follow the token, each as "KEY=VALUE\1" (KIP-342).
   std::string extensions{};
-  /// From these two, blocking::SessionSetup::load() makes `bearer_token` and `begin_kerberos`.
+  /// From these three, blocking::SessionSetup::load() makes `bearer_token` and `begin_kerberos`.
   TokenEndpoint token_endpoint{};
   KerberosConfig kerberos{};
+  std::optional<IamLogin> iam{};
   /// GSSAPI: begins an exchange with the broker on `host`.
   std::function<std::unique_ptr<KerberosExchange>(const std::string& host)> begin_kerberos{};
 };

@@ -27,6 +27,19 @@ TEST_CASE("client properties mean the same with Java's and librdkafka's keys") {
   }
 }
 
+TEST_CASE("a token file is read for each login") {
+  std::string content = "first\n";
+  const auto properties = parse_client_properties(
+      "security.protocol=SASL_SSL\nsasl.mechanism=OAUTHBEARER\nsasl.oauthbearer.token.endpoint.url=file:/t",
+      {[&content](const std::string&) { return content; }, [](const std::string&) { return std::nullopt; }});
+  REQUIRE(properties.ok());
+  CHECK(*properties->login->bearer_token() == "first");
+  content = "";
+  CHECK(properties->login->bearer_token().code() == ErrorCode::timed_out);
+  content = "second";
+  CHECK(*properties->login->bearer_token() == "second");
+}
+
 TEST_CASE("client properties never fall back to plain text") {
   CHECK(!client_properties_of("")->tls);
   CHECK(!client_properties_of("security.protocol=PLAINTEXT\nssl.ca.location=x")->tls);

@@ -7,7 +7,6 @@
 #include "base/strings/hex.h"
 #include "base/strings/text.h"
 #include "io/posix_random.h"
-#include "platform/connectors/s3/xml.h"
 #include "platform/connectors/transport/http_target.h"
 #include "security/crypto.h"
 

@@ -111,7 +111,7 @@ Result<CatalogConfig> CatalogConfig::of(const service::Options& options, connect
 Catalog::Catalog(const CatalogConfig& config, connect::Context& context)
     : config_(config), context_(context), client_(config.http) {
   if (config.grant) tokens_.emplace(*config.grant, context);
-  if (config.signing) credentials_.emplace(*config.signing, context);
+  if (config.signing) credentials_.emplace(*config.signing);
 }
 
 Result<Json> Catalog::call(const std::string& path, std::string body, const http::Fields& query) {
@@ -125,7 +125,7 @@ Result<Json> Catalog::call(const std::string& path, std::string body, const http
   for (char joint = '?'; const auto& [name, value] : query)
     request.url += fmt::format("{}{}={}", std::exchange(joint, '&'), name, http::percent_encode(value));
   if (credentials_) {
-    TRY_ASSIGN(const s3::AccessKey key, credentials_->key());
+    TRY_ASSIGN(const s3::AccessKey key, credentials_->key(s3::caller_in(context_)));
     s3::sign(request, at, "", query, key, context_.wall_ms());
   }
   const Result<http::Response> response = tokens_ ? tokens_->send(client_, request) : client_.send(request);

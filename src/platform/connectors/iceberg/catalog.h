@@ -5,7 +5,7 @@
 #pragma once
 
 #include "platform/connectors/iceberg/format/metadata.h"
-#include "platform/connectors/s3/credentials.h"
+#include "platform/connectors/s3/cloud_store.h"
 #include "platform/connectors/transport/oauth.h"
 
 namespace millrace::connectors::iceberg {

@@ -4,7 +4,6 @@
 
 #include "base/strings/text.h"
 #include "io/posix_host.h"
-#include "platform/connectors/s3/xml.h"
 #include "platform/connectors/transport/http_target.h"
 #include "security/crypto.h"
 
@@ -164,7 +163,7 @@ Result<BucketConfig> BucketConfig::of(const service::Options& options, connect::
 Bucket::Bucket(BucketConfig config, connect::RequestContext& context)
     : CloudStore(config.endpoint, config.link, std::nullopt, context),
       config_(std::move(config)),
-      credentials_(config_.credentials, context) {}
+      credentials_(config_.credentials) {}
 
 Status Bucket::address(const Call& call, http::ClientRequest& request) {
   // The one checksum that all stores verify.
@@ -172,7 +171,7 @@ Status Bucket::address(const Call& call, http::ClientRequest& request) {
     request.headers.emplace_back("content-md5", std::move(md5));
   if (!call.query.empty()) request.content_type = "application/xml";
   std::unique_lock lock(credentials_mutex_);
-  TRY_ASSIGN(const AccessKey key, credentials_.key());
+  TRY_ASSIGN(const AccessKey key, credentials_.key(caller_in(context_)));
   lock.unlock();
   sign(request, endpoint_, call.object, call.query, key, context_.wall_ms());
   return {};

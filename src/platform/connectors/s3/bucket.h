@@ -1,7 +1,7 @@
 // The S3 API. Google's XML API accepts it, too, with an HMAC key.
 #pragma once
 
-#include "platform/connectors/s3/credentials.h"
+#include "platform/connectors/s3/cloud_store.h"
 
 namespace millrace::connectors::s3 {
 

@@ -7,11 +7,20 @@
 #include <mutex>
 
 #include "io/object_store.h"
-#include "platform/connectors/s3/signature.h"
+#include "platform/aws/credentials.h"
+#include "platform/aws/xml.h"
 #include "platform/connectors/s3/store.h"
 #include "platform/connectors/transport/oauth.h"
 
 namespace millrace::connectors::s3 {
+
+using aws::AccessKey, aws::Credentials, aws::CredentialsConfig, aws::Endpoint;
+using aws::aws_host, aws::element_of, aws::is_aws_region, aws::sign, aws::take_element, aws::url_of,
+    aws::worker_endpoint_url;
+
+inline aws::Caller caller_in(const connect::RequestContext& context) {
+  return {context.trace(), context.wall_ms(), &context.stopping()};
+}
 
 struct Setting {
   std::string_view key{};  ///< for messages

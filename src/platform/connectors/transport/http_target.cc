@@ -19,14 +19,4 @@ Result<security::TlsConfig> tls_of(const service::Options& options, std::string_
   return config;
 }
 
-Error transport_error(const Error& error, std::string_view server) {
-  // libcurl's words for a handshake that breaks off, as when a proxy restarts. A refused certificate has others.
-  const bool is_cut_off = error.message == "SSL connect error";
-  const bool lasting = (error.code == ErrorCode::permission_denied && !is_cut_off) ||
-                       error.code == ErrorCode::invalid_argument || error.code == ErrorCode::invalid_config ||
-                       error.code == ErrorCode::not_found;
-  return {lasting ? error.code : ErrorCode::closed,
-          fmt::format("no answer from {}: {}", server, error.message)};
-}
-
 }  // namespace millrace::connectors

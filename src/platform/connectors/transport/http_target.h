@@ -2,6 +2,7 @@
 #pragma once
 
 #include "platform/connect/api/proxy.h"
+#include "platform/http/transient.h"
 
 namespace millrace::connectors {
 
@@ -9,13 +10,8 @@ namespace millrace::connectors {
 Result<security::TlsConfig> tls_of(const service::Options& options, std::string_view prefix,
                                    connect::Context& context);
 
-/// An error of http::Client::send() as the error of a task: unavailable(), unless the settings or TLS are at fault.
-Error transport_error(const Error& error, std::string_view server = "the server");
-
-/// Whether the same request may succeed later.
-inline bool is_transient_status(int64_t status) {
-  return status == 408 || status == 429 || (status >= 500 && status != 501);
-}
+using http::is_transient_status;
+using http::transport_error;
 
 /// The pause after the failed attempt 0, 1, ...: it doubles up to 10 s.
 inline int64_t backoff_ms(int64_t first_ms, int64_t attempt) {

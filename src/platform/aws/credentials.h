@@ -5,10 +5,10 @@
 // those of a role that was assumed with them, must go to no host that a connector's settings have chosen.
 #pragma once
 
-#include "platform/connect/api/plugin.h"
-#include "platform/connectors/s3/cloud_store.h"
+#include "base/monitoring/trace.h"
+#include "platform/aws/signature.h"
 
-namespace millrace::connectors::s3 {
+namespace millrace::aws {
 
 /// AWS_ENDPOINT_URL_`service`, or else AWS_ENDPOINT_URL. Empty means AWS.
 std::string worker_endpoint_url(std::string_view service);
@@ -32,27 +32,32 @@ struct CredentialsConfig {
   Role role{};                  ///< is assumed with those credentials
   std::string region{};         ///< of STS
   http::Proxy proxy{};          ///< for STS, if that has TLS
+  std::string profile{};        ///< for Source::profile; empty: AWS_PROFILE, or the default one
+};
+
+struct Caller {
+  const Trace& trace;
+  int64_t wall_ms = 0;
+  const std::atomic<bool>* cancelled = nullptr;
 };
 
 /// Keeps one key, and gets a new one before it expires. For one thread.
 class Credentials {
  public:
   /// Does not connect.
-  Credentials(CredentialsConfig config, connect::RequestContext& context)
-      : config_(std::move(config)), context_(context) {}
+  explicit Credentials(CredentialsConfig config) : config_(std::move(config)) {}
 
-  /// While a renewal fails, the old key is used until it expires. Errors: unavailable(), invalid_config, and those of TLS.
-  Result<AccessKey> key();
+  /// While a renewal fails, the old key is used until it expires. Errors: closed (transient), invalid_config, and those of TLS.
+  Result<AccessKey> key(const Caller& caller);
   /// For a key that a server has refused: it can be revoked, or expire early by the server's clock. The next call of
   /// key() gets a new one.
   void forget() { renew_at_ms_ = expires_ms_ = 0; }
 
  private:
   const CredentialsConfig config_;
-  connect::RequestContext& context_;
   AccessKey key_;
   int64_t renew_at_ms_ = 0;
   int64_t expires_ms_ = 0;
 };
 
-}  // namespace millrace::connectors::s3
+}  // namespace millrace::aws

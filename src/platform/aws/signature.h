@@ -3,7 +3,7 @@
 
 #include "platform/http/client.h"
 
-namespace millrace::connectors::s3 {
+namespace millrace::aws {
 
 struct AccessKey {
   std::string id{};
@@ -27,4 +27,8 @@ std::string url_of(const Endpoint& endpoint, std::string_view object, http::Fiel
 void sign(http::ClientRequest& request, const Endpoint& endpoint, std::string_view object, http::Fields query,
           const AccessKey& key, int64_t wall_ms);
 
-}  // namespace millrace::connectors::s3
+/// A URL whose query has the signature of a GET of `endpoint` without a body, and which is valid for `seconds`.
+std::string presigned_url(const Endpoint& endpoint, http::Fields query, const AccessKey& key, int64_t wall_ms,
+                          int64_t seconds);
+
+}  // namespace millrace::aws

@@ -5,7 +5,7 @@
 
 #include <utility>
 
-namespace millrace::connectors::s3 {
+namespace millrace::aws {
 
 /// The content of the next element of this name, still escaped. Removes all up to its end from `xml`.
 inline std::string_view take_element(std::string_view& xml, std::string_view name) {
@@ -19,4 +19,4 @@ inline std::string element_of(std::string_view xml, std::string_view name) {
   return std::string(take_element(xml, name));
 }
 
-}  // namespace millrace::connectors::s3
+}  // namespace millrace::aws

@@ -1,4 +1,4 @@
-#include "platform/connectors/s3/credentials.h"
+#include "platform/aws/credentials.h"
 
 #include <re2/re2.h>
 
@@ -7,12 +7,12 @@
 #include "base/strings/text.h"
 #include "io/local_file.h"
 #include "io/posix_host.h"
-#include "platform/connectors/s3/xml.h"
-#include "platform/connectors/transport/http_target.h"
+#include "platform/aws/xml.h"
+#include "platform/http/transient.h"
 #include "platform/serde/json/document.h"
 #include "platform/serde/time/iso_time.h"
 
-namespace millrace::connectors::s3 {
+namespace millrace::aws {
 namespace {
 
 /// A key is renewed this long before it expires. One without an expiry is read again this often, since its file can change.
@@ -27,6 +27,16 @@ struct ExpiringKey {
 };
 
 using Profile = std::map<std::string, std::string>;
+
+Error unavailable(std::string why) {
+  return Error(ErrorCode::closed, std::move(why));
+}
+
+Result<std::string> read_token_file(const std::string& path) {
+  const Result<std::string> text = io::read_local_file(path);
+  if (!text) return unavailable("the file with the token cannot be read: " + text.error().message);
+  return std::string(trim(*text));
+}
 
 std::string variable_or(const char* name, std::string otherwise) {
   std::string value = io::environment_text(name);
@@ -55,15 +65,14 @@ Result<ExpiringKey> key_in_answer(std::string_view server, const char* token_nam
   const ExpiringKey found{{member("AccessKeyId"), member("SecretAccessKey"), member(token_name)},
                           serde::parse_iso_time(member("Expiration")).value_or(INT64_MAX)};
   if (found.key.id.empty() || found.key.secret.empty())
-    return connect::unavailable(fmt::format("the answer of {} has no credentials", server));
+    return unavailable(fmt::format("the answer of {} has no credentials", server));
   return found;
 }
 
 /// One search for credentials. No message quotes a successful answer.
 class KeySearch {
  public:
-  KeySearch(const CredentialsConfig& config, connect::RequestContext& context)
-      : config_(config), context_(context) {}
+  KeySearch(const CredentialsConfig& config, const Caller& caller) : config_(config), caller_(caller) {}
 
   Result<ExpiringKey> run() {
     TRY_ASSIGN(ExpiringKey found, config_.key.id.empty() ? of_worker() : ExpiringKey{config_.key});
@@ -86,7 +95,9 @@ class KeySearch {
   }
 
   Result<ExpiringKey> from(Source source) {
-    if (source == Source::profile) return from_profile(variable_or("AWS_PROFILE", "default"), 0);
+    if (source == Source::profile)
+      return from_profile(config_.profile.empty() ? variable_or("AWS_PROFILE", "default") : config_.profile,
+                          0);
     if (source == Source::container) return from_container();
     if (source == Source::instance) return from_instance();
     if (source == Source::web_identity) {
@@ -160,7 +171,7 @@ class KeySearch {
                             .url = url + "/latest/api/token",
                             .headers = {{"x-aws-ec2-metadata-token-ttl-seconds", "60"}}});
     // A service that is down for a moment looks the same as a machine that has none.
-    if (!session) return connect::unavailable(fmt::format("{} (no answer from {})", kNone, kServer));
+    if (!session) return unavailable(fmt::format("{} (no answer from {})", kNone, kServer));
     http::Fields headers;  // version 1 of the service has no sessions
     if (session->status == 200) headers.emplace_back("x-aws-ec2-metadata-token", trim(session->body));
     url += "/latest/meta-data/iam/security-credentials/";
@@ -174,11 +185,11 @@ class KeySearch {
   Result<std::string> fetch(std::string_view server, const std::string& url,
                             const http::Fields& headers) const {
     Result<http::Response> response = local_client_.send({.url = url, .headers = headers});
-    if (!response) return transport_error(response.error(), server);
+    if (!response) return http::transport_error(response.error(), server);
     if (response->status == 200) return std::move(response->body);
-    return Error(is_transient_status(response->status) ? ErrorCode::closed
-                 : response->status == 404             ? ErrorCode::not_found
-                                                       : ErrorCode::invalid_config,
+    return Error(http::is_transient_status(response->status) ? ErrorCode::closed
+                 : response->status == 404                   ? ErrorCode::not_found
+                                                             : ErrorCode::invalid_config,
                  fmt::format("{} answers HTTP {}", server, response->status));
   }
 
@@ -186,8 +197,7 @@ class KeySearch {
                                 const http::Fields& headers) const {
     const Result<std::string> body = fetch(server, url, headers);
     // The callers would take not_found for a missing object.
-    if (!body)
-      return body.code() == ErrorCode::not_found ? connect::unavailable(body.error().message) : body.error();
+    if (!body) return body.code() == ErrorCode::not_found ? unavailable(body.error().message) : body.error();
     const serde::Json answer = serde::parse_json_or_null(*body);
     return key_in_answer(server, "Token", [&](const char* name) { return serde::text_member(answer, name); });
   }
@@ -211,14 +221,14 @@ class KeySearch {
     http::ClientRequest request{.method = "POST",
                                 .url = fmt::format("{}://{}{}/", sts.scheme, sts.host, sts.path),
                                 .content_type = "application/x-www-form-urlencoded",
-                                .cancelled = &context_.stopping()};
+                                .cancelled = caller_.cancelled};
     request.body =
         fmt::format("Action=AssumeRole{}&Version=2011-06-15&RoleArn={}&RoleSessionName={}",
                     token_file.empty() ? "" : "WithWebIdentity", http::percent_encode(role.arn),
                     http::percent_encode(role.session_name.empty() ? "millrace" : role.session_name));
     if (token_file.empty()) {
       if (!role.external_id.empty()) request.body += "&ExternalId=" + http::percent_encode(role.external_id);
-      sign(request, sts, "", {}, key, context_.wall_ms());
+      sign(request, sts, "", {}, key, caller_.wall_ms);
     } else {
       TRY_ASSIGN(const std::string token, read_token_file(token_file));
       request.body += "&WebIdentityToken=" + http::percent_encode(token);
@@ -228,12 +238,12 @@ class KeySearch {
                       .use_proxy = sts.scheme == "https",
                       .proxy = sts.scheme == "https" ? config_.proxy : http::Proxy()})
             .send(request);
-    if (!response) return transport_error(response.error(), sts.host);
+    if (!response) return http::transport_error(response.error(), sts.host);
     const auto member = [&](const char* name) { return element_of(response->body, name); };
     if (response->status == 200) return key_in_answer("STS", "SessionToken", member);
     const std::string code = member("Code");
     // The owner of an expired token's file replaces it.
-    const bool is_transient = is_transient_status(response->status) || code == "Throttling" ||
+    const bool is_transient = http::is_transient_status(response->status) || code == "Throttling" ||
                               code == "IDPCommunicationError" || code.starts_with("ExpiredToken");
     return Error(is_transient ? ErrorCode::closed : ErrorCode::invalid_config,
                  fmt::format("the role {} cannot be assumed: HTTP {} {}: {:.400}", role.arn, response->status,
@@ -245,7 +255,7 @@ class KeySearch {
       "identity, profile, container or instance";
 
   const CredentialsConfig& config_;
-  connect::RequestContext& context_;
+  const Caller& caller_;
   const http::Client local_client_{
       {.connect_timeout_ms = 1000, .timeout_ms = 2000, .body_bytes_max = 1 << 20}};
 };
@@ -268,10 +278,10 @@ std::string aws_host(std::string_view service, std::string_view region) {
                                                    : "com");
 }
 
-Result<AccessKey> Credentials::key() {
-  const int64_t now_ms = context_.wall_ms();
+Result<AccessKey> Credentials::key(const Caller& caller) {
+  const int64_t now_ms = caller.wall_ms;
   if (now_ms < renew_at_ms_) return key_;
-  Result<ExpiringKey> found = KeySearch(config_, context_).run();
+  Result<ExpiringKey> found = KeySearch(config_, caller).run();
   if (found) {
     key_ = std::move(found->key);
     expires_ms_ = found->expires_ms;
@@ -283,9 +293,9 @@ Result<AccessKey> Credentials::key() {
     return key_;
   }
   if (now_ms >= expires_ms_) return found.error();
-  context_.trace().warn("the AWS credentials were not renewed: {}", found.error().message);
+  caller.trace.warn("the AWS credentials were not renewed: {}", found.error().message);
   renew_at_ms_ = std::min(now_ms + kRenewalRetryMs, expires_ms_);
   return key_;
 }
 
-}  // namespace millrace::connectors::s3
+}  // namespace millrace::aws

@@ -1,4 +1,4 @@
-#include "platform/connectors/s3/signature.h"
+#include "platform/aws/signature.h"
 
 #include <fmt/format.h>
 
@@ -9,11 +9,30 @@
 #include "platform/serde/time/iso_time.h"
 #include "security/crypto.h"
 
-namespace millrace::connectors::s3 {
+namespace millrace::aws {
 namespace {
 
 std::string sha256_of(std::string_view text) {
   return hex_of(security::digest(security::Hash::sha256, as_bytes(text)));
+}
+
+std::string signing_time(int64_t wall_ms) {
+  std::string time = serde::iso_time(wall_ms).substr(0, 19) + "Z";
+  std::erase_if(time, [](char c) { return c == '-' || c == ':'; });
+  return time;
+}
+
+std::string scope_of(const Endpoint& endpoint, std::string_view time) {
+  return fmt::format("{}/{}/{}/aws4_request", time.substr(0, 8), endpoint.region, endpoint.service);
+}
+
+std::string signature_of(std::string_view canonical, std::string_view time, std::string_view scope,
+                         const AccessKey& key) {
+  Bytes secret = to_bytes("AWS4" + key.secret);
+  for (std::string_view rest = scope; !rest.empty();)
+    secret = security::hmac(security::Hash::sha256, secret, as_bytes(take_until(rest, '/')));
+  const std::string text = fmt::format("AWS4-HMAC-SHA256\n{}\n{}\n{}", time, scope, sha256_of(canonical));
+  return hex_of(security::hmac(security::Hash::sha256, secret, as_bytes(text)));
 }
 
 }  // namespace
@@ -39,8 +58,7 @@ void sign(http::ClientRequest& request, const Endpoint& endpoint, std::string_vi
       std::string_view(request.url).substr(endpoint.scheme.size() + 3 + endpoint.host.size());
   std::string path(take_until(parameters, '?'));
 
-  std::string time = serde::iso_time(wall_ms).substr(0, 19) + "Z";
-  std::erase_if(time, [](char c) { return c == '-' || c == ':'; });
+  const std::string time = signing_time(wall_ms);
   const std::string body_hash = sha256_of(request.body);
   http::Fields& headers = request.headers;
   headers.insert(headers.end(),
@@ -63,16 +81,27 @@ void sign(http::ClientRequest& request, const Endpoint& endpoint, std::string_vi
   }
   const std::string canonical =
       fmt::format("{}\n{}\n{}\n{}\n{}\n{}", request.method, path, parameters, lines, names, body_hash);
-  const std::string scope =
-      fmt::format("{}/{}/{}/aws4_request", time.substr(0, 8), endpoint.region, endpoint.service);
-  Bytes secret = to_bytes("AWS4" + key.secret);
-  for (std::string_view rest = scope; !rest.empty();)
-    secret = security::hmac(security::Hash::sha256, secret, as_bytes(take_until(rest, '/')));
-  const std::string text = fmt::format("AWS4-HMAC-SHA256\n{}\n{}\n{}", time, scope, sha256_of(canonical));
-  headers.emplace_back(
-      "authorization",
-      fmt::format("AWS4-HMAC-SHA256 Credential={}/{}, SignedHeaders={}, Signature={}", key.id, scope, names,
-                  hex_of(security::hmac(security::Hash::sha256, secret, as_bytes(text)))));
+  const std::string scope = scope_of(endpoint, time);
+  headers.emplace_back("authorization",
+                       fmt::format("AWS4-HMAC-SHA256 Credential={}/{}, SignedHeaders={}, Signature={}",
+                                   key.id, scope, names, signature_of(canonical, time, scope, key)));
 }
 
-}  // namespace millrace::connectors::s3
+std::string presigned_url(const Endpoint& endpoint, http::Fields query, const AccessKey& key, int64_t wall_ms,
+                          int64_t seconds) {
+  ASSERT(endpoint.path.empty());
+  const std::string time = signing_time(wall_ms);
+  const std::string scope = scope_of(endpoint, time);
+  query.insert(query.end(), {{"X-Amz-Algorithm", "AWS4-HMAC-SHA256"},
+                             {"X-Amz-Credential", key.id + "/" + scope},
+                             {"X-Amz-Date", time},
+                             {"X-Amz-Expires", std::to_string(seconds)},
+                             {"X-Amz-SignedHeaders", "host"}});
+  if (!key.session_token.empty()) query.emplace_back("X-Amz-Security-Token", key.session_token);
+  const std::string url = url_of(endpoint, "", std::move(query));
+  const std::string canonical = fmt::format("GET\n/\n{}\nhost:{}\n\nhost\n{}", url.substr(url.find('?') + 1),
+                                            endpoint.host, sha256_of(""));
+  return url + "&X-Amz-Signature=" + signature_of(canonical, time, scope, key);
+}
+
+}  // namespace millrace::aws

@@ -1,0 +1,1 @@
+millrace_module(aws DEPS http PRIVATE_LIBS millrace_serde re2::re2)
