@@ -187,9 +187,12 @@ Status SingleSignOn::take_tokens(const serde::Json& answer, http::Sessions::Entr
 Status SingleSignOn::renew(http::Sessions::Entry& entry) {
   entry.renewal.due_ms = parts_.root.mono_ms() + kRenewalRetryMs;
   TRY_ASSIGN(const Provider at, provider());
+  // Without the scopes, Entra ID rejects the renewal if the console and the brokers share an app registration.
+  const auto scopes = std::ranges::find(config_.parameters, "scope", &http::Fields::value_type::first);
   TRY_ASSIGN(const serde::Json answer,
              post(at, at.token,
                   {{"grant_type", "refresh_token"},
+                   *scopes,
                    {"refresh_token",
                     serde::text_member(serde::parse_json_or_null(entry.renewal.state), "refresh_token")}}));
   return take_tokens(answer, entry);
