@@ -7,6 +7,7 @@
 #include "cli/output/json.h"
 #include "cli/output/table.h"
 #include "cli/units.h"
+#include "client/admin/moves/replication_throttle.h"
 #include "client/admin/nodes.h"
 
 namespace millrace::cli {
@@ -102,6 +103,11 @@ Status check_remaining_voters(const client::QuorumState& quorum, int32_t node) {
                            node, fmt::join(silent, " and node ")));
 }
 
+/// An interrupted run leaves its throttle behind, and its moves may end before the command is repeated.
+Status lift_idle_throttle(Work& work, int64_t throttle) {
+  return throttle > 0 ? client::lift_throttle(work.session, {}, /*and_idle=*/true) : Status();
+}
+
 /// Cordons `node`, moves replicas until it has none, and adds their number to `moved`. Changes nothing if the
 /// other brokers cannot take the replicas.
 Result<ExitCode> empty_broker(Work& work, int32_t node, size_t& moved, int32_t at_once,
@@ -113,7 +119,7 @@ Result<ExitCode> empty_broker(Work& work, int32_t node, size_t& moved, int32_t a
     TRY_ASSIGN(const auto state, work.state());
     TRY_ASSIGN(auto plan, plan_drain(plannable_layout(work.session, state), node));
     if (plan.empty()) {
-      if (is_empty(state, node)) return ExitCode::ok;
+      if (is_empty(state, node)) return finish(lift_idle_throttle(work, throttle));
       // The remaining replicas are being moved already.
       for (const auto& [partition, move] : state.moves) {
         if (std::ranges::contains(move.replicas, node))
@@ -268,6 +274,7 @@ Result<ExitCode> rebalance(Work& work, const ClusterRebalance& options) {
                                                            work.deadline_ms, options.throttle}));
     if (!report.whole()) return complain_about(report, work.context.wait_ms);
   }
+  TRY(lift_idle_throttle(work, options.throttle));
   TRY_ASSIGN(const auto elections,
              elect_leaders(work.session, std::nullopt, wire::ElectionType::preferred, work.deadline_ms));
   ExitCode code = ExitCode::ok;
@@ -404,6 +411,7 @@ Result<ExitCode> scale(Work& work, const ClusterScale& options) {
   TRY_ASSIGN(const auto plan, plan_scale(state.layout(), brokers, options));
   if (options.moves.dry_run) return finish(show_plan(work.context, plan, state.layout()));
   TRY_ASSIGN(const ExitCode code, remove_surplus(work, brokers, options));
+  if (code == ExitCode::ok) TRY(lift_idle_throttle(work, options.moves.throttle));
   if (code != ExitCode::ok || options.drain_only) return code;
   if (!options.skips_rebalance) return rebalance(work, options.moves);
   return finish(say(work.context, {{"brokers", brokers.kept}},
