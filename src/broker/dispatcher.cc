@@ -87,9 +87,11 @@
 #include "wire/messages/share_group_heartbeat.h"
 #include "wire/messages/streams_group_describe.h"
 #include "wire/messages/streams_group_heartbeat.h"
+#include "wire/messages/streams_group_topology_description_update.h"
 #include "wire/messages/sync_group.h"
 #include "wire/messages/txn_offset_commit.h"
 #include "wire/messages/unregister_broker.h"
+#include "wire/messages/unregister_controller.h"
 #include "wire/messages/update_features.h"
 #include "wire/messages/write_share_group_state.h"
 #include "wire/messages/write_txn_markers.h"
@@ -180,6 +182,7 @@ constexpr auto kRoutes = std::to_array<Route>({
     route<wire::DescribeTopicPartitionsRequest>(),
     route<wire::StreamsGroupHeartbeatRequest>(),
     route<wire::StreamsGroupDescribeRequest>(),
+    route<wire::StreamsGroupTopologyDescriptionUpdateRequest>(),
     route<wire::ShareGroupHeartbeatRequest>(),
     route<wire::ShareGroupDescribeRequest>(),
     route<wire::ShareFetchRequest>(),
@@ -198,6 +201,7 @@ constexpr auto kRoutes = std::to_array<Route>({
     route<wire::DescribeQuorumRequest>(),
     route<wire::UpdateFeaturesRequest>(),
     route<wire::UnregisterBrokerRequest>(),
+    route<wire::UnregisterControllerRequest>(),
     route<wire::AddRaftVoterRequest>(),
     route<wire::RemoveRaftVoterRequest>(),
     route<wire::BackupRequest>(),

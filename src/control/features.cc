@@ -80,7 +80,7 @@ const FeatureRanges& supported_features() {
       {"eligible.leader.replicas.version", {1, 1}},  // always on
       {"group.version", {0, 1}},                     // KIP-848
       {"kraft.version", {1, 1}},                     // voters can be added and removed
-      {std::string(kMetadataVersion), {30, 30}},     // Kafka 4.3; tools derive the release from it
+      {std::string(kMetadataVersion), {30, 33}},     // Kafka 4.3 to 4.4; tools derive the release from it
       {std::string(meta::kFormatFeature), {meta::kFormatFirst, meta::kFormatLatest}},
       {"share.version", {0, 2}},        // KIP-932; dead letter topics (2) also work at 1
       {"streams.version", {0, 1}},      // KIP-1071

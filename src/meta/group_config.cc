@@ -86,7 +86,8 @@ ShareGroupConfig share_group_config(const ConfigView& view, std::string_view gro
 StreamsGroupConfig streams_group_config(const ConfigView& view, std::string_view group) {
   const GroupKeys keys{view, group};
   return {.standby_replicas = keys.number("streams.num.standby.replicas"),
-          .initial_rebalance_delay_ms = keys.number("streams.initial.rebalance.delay.ms")};
+          .initial_rebalance_delay_ms = keys.number("streams.initial.rebalance.delay.ms"),
+          .rack_tags = keys.text("streams.rack.aware.assignment.tags")};
 }
 
 }  // namespace millrace::meta

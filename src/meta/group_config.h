@@ -49,6 +49,7 @@ ShareGroupConfig share_group_config(const ConfigView& view, std::string_view gro
 struct StreamsGroupConfig {
   int32_t standby_replicas = 0;
   int32_t initial_rebalance_delay_ms = 3'000;
+  std::string rack_tags{};  // separated by commas
 };
 StreamsGroupConfig streams_group_config(const ConfigView& view, std::string_view group);
 

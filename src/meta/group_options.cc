@@ -15,6 +15,14 @@ std::string check_dead_letter_topic(std::string_view value) {
   return value.starts_with("__") ? "must not begin with two underscores" : "";
 }
 
+std::string check_rack_tags(std::string_view value) {
+  constexpr size_t kRackTagsMax = 5;  // as in Kafka Streams
+  return parse_config_list(value).size() > kRackTagsMax ? "must have at most five tags" : "";
+}
+
+constexpr std::string_view kNoWarmupTasks =
+    "Has no effect: the assignor of streams groups uses no warm-up tasks.";
+
 constexpr OptionSynonym kConsumerAssignmentInterval[] = {{"group.consumer.assignment.interval.ms"}};
 constexpr OptionSynonym kConsumerHeartbeatInterval[] = {{"group.consumer.heartbeat.interval.ms"}};
 constexpr OptionSynonym kConsumerSessionTimeout[] = {{"group.consumer.session.timeout.ms"}};
@@ -28,6 +36,7 @@ constexpr OptionSynonym kStreamsAssignmentInterval[] = {{"group.streams.assignme
 constexpr OptionSynonym kStreamsHeartbeatInterval[] = {{"group.streams.heartbeat.interval.ms"}};
 constexpr OptionSynonym kStreamsInitialRebalanceDelay[] = {{"group.streams.initial.rebalance.delay.ms"}};
 constexpr OptionSynonym kStreamsNumStandbyReplicas[] = {{"group.streams.num.standby.replicas"}};
+constexpr OptionSynonym kStreamsRackTags[] = {{"group.streams.rack.aware.assignment.tags"}};
 constexpr OptionSynonym kStreamsSessionTimeout[] = {{"group.streams.session.timeout.ms"}};
 
 constexpr OptionDef kGroupOptions[] = {
@@ -39,6 +48,11 @@ constexpr OptionDef kGroupOptions[] = {
      .synonyms = kConsumerAssignmentInterval,
      .min_key = "group.consumer.min.assignment.interval.ms",
      .max_key = "group.consumer.max.assignment.interval.ms"},
+    {.name = "consumer.assignor.offload.enable",
+     .type = ConfigType::boolean,
+     .default_value = "true",
+     .doc = "Has no effect: the coordinator always calculates assignments on its own thread.",
+     .used = false},
     {.name = "consumer.heartbeat.interval.ms",
      .type = ConfigType::int32,
      .default_value = "5000",
@@ -75,6 +89,11 @@ constexpr OptionDef kGroupOptions[] = {
      .synonyms = kShareAssignmentInterval,
      .min_key = "group.share.min.assignment.interval.ms",
      .max_key = "group.share.max.assignment.interval.ms"},
+    {.name = "share.assignor.offload.enable",
+     .type = ConfigType::boolean,
+     .default_value = "true",
+     .doc = "Has no effect: the coordinator always calculates assignments on its own thread.",
+     .used = false},
     {.name = "share.auto.offset.reset",
      .type = ConfigType::string,
      .default_value = "latest",
@@ -144,6 +163,12 @@ constexpr OptionDef kGroupOptions[] = {
      .synonyms = kShareSessionTimeout,
      .min_key = "group.share.min.session.timeout.ms",
      .max_key = "group.share.max.session.timeout.ms"},
+    {.name = "streams.acceptable.recovery.lag",
+     .type = ConfigType::int64,
+     .default_value = "10000",
+     .doc = kNoWarmupTasks,
+     .min = 0,
+     .used = false},
     {.name = "streams.assignment.interval.ms",
      .type = ConfigType::int32,
      .default_value = "1000",
@@ -152,6 +177,15 @@ constexpr OptionDef kGroupOptions[] = {
      .synonyms = kStreamsAssignmentInterval,
      .min_key = "group.streams.min.assignment.interval.ms",
      .max_key = "group.streams.max.assignment.interval.ms"},
+    {.name = "streams.assignor.name",
+     .type = ConfigType::string,
+     .doc = "The task assignor of a streams group. There is only one.",
+     .allowed = "sticky"},
+    {.name = "streams.assignor.offload.enable",
+     .type = ConfigType::boolean,
+     .default_value = "true",
+     .doc = "Has no effect: the coordinator always calculates assignments on its own thread.",
+     .used = false},
     {.name = "streams.heartbeat.interval.ms",
      .type = ConfigType::int32,
      .default_value = "5000",
@@ -174,6 +208,19 @@ constexpr OptionDef kGroupOptions[] = {
      .min = 0,
      .synonyms = kStreamsNumStandbyReplicas,
      .max_key = "group.streams.max.standby.replicas"},
+    {.name = "streams.num.warmup.replicas",
+     .type = ConfigType::int32,
+     .default_value = "2",
+     .doc = kNoWarmupTasks,
+     .min = 0,
+     .used = false},
+    {.name = "streams.rack.aware.assignment.tags",
+     .type = ConfigType::list,
+     .default_value = "",
+     .doc = "Keys of client tags. A streams group gives a standby task to an instance whose values for them "
+            "differ from those of the task's other copies.",
+     .check = check_rack_tags,
+     .synonyms = kStreamsRackTags},
     {.name = "streams.session.timeout.ms",
      .type = ConfigType::int32,
      .default_value = "45000",
@@ -182,6 +229,12 @@ constexpr OptionDef kGroupOptions[] = {
      .synonyms = kStreamsSessionTimeout,
      .min_key = "group.streams.min.session.timeout.ms",
      .max_key = "group.streams.max.session.timeout.ms"},
+    {.name = "streams.task.offset.interval.ms",
+     .type = ConfigType::int32,
+     .default_value = "60000",
+     .doc = kNoWarmupTasks,
+     .min = 1,
+     .used = false},
 };
 
 }  // namespace

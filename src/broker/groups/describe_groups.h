@@ -14,6 +14,14 @@ namespace millrace::broker {
 template <class Described>
 bool may_see_topics_of(const Call& call, const Described& described) {
   if constexpr (requires { described.topology; }) {
+    // Only the description names the topics that the application writes.
+    for (size_t i = 0;
+         described.topology_description && i < described.topology_description->subtopologies.size(); ++i) {
+      for (const auto& node : described.topology_description->subtopologies[i].nodes) {
+        if (node.sink_topic && !call.may(Operation::describe, Resource::topic(*node.sink_topic)))
+          return false;
+      }
+    }
     return !described.topology || !described.topology->subtopologies ||
            may_describe_topology(call, *described.topology->subtopologies);
   } else if constexpr (requires { described.assignor_name; }) {

@@ -1,6 +1,6 @@
-// TxnOffsetCommit (28), versions 0-5: offsets that count when the producer's transaction commits.
+// TxnOffsetCommit (28), versions 0-6: offsets that count when the producer's transaction commits.
 //   2 leader epoch | 3 flexible, member and generation (KIP-447) | 4 TRANSACTION_ABORTABLE
-//   5 adds the group's partition to the transaction (KIP-890)
+//   5 adds the group's partition to the transaction (KIP-890) | 6 topic ids, and the errors of KIP-848 (KIP-1319)
 #include "broker/groups/commit_topics.h"
 #include "broker/groups/group_shards.h"
 #include "broker/handlers/handlers.h"
@@ -28,7 +28,7 @@ void handle(Call call, wire::TxnOffsetCommitRequest& request) {
       find_group_runner(call, Operation::read, request.group_id);
   if (runner.code() == ErrorCode::group_authorization_failed)
     return call.reply(commit_refused<Response>(request.topics, runner.code()));
-  const auto unknown = take_refused_partitions<Response>(call, request.topics, false);
+  const auto unknown = take_refused_partitions<Response>(call, request.topics, call.version() >= 6);
   if (request.topics.empty()) return call.reply(unknown);
   const SharedCall shared = share(std::move(call));
   const auto asked = std::make_shared<const wire::TxnOffsetCommitRequest>(std::move(request));

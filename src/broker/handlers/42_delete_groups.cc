@@ -1,5 +1,6 @@
-// DeleteGroups (42), versions 0-2: each group is deleted by its own coordinator. The state of a share group is
+// DeleteGroups (42), versions 0-3: each group is deleted by its own coordinator. The state of a share group is
 // removed from the share coordinators first.
+//   2 flexible | 3 error messages, which only the failures of Kafka's plug-ins need
 #include "broker/groups/gather.h"
 #include "broker/groups/group_shards.h"
 #include "broker/handlers/handlers.h"

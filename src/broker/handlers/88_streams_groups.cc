@@ -1,4 +1,5 @@
-// StreamsGroupHeartbeat (88) and StreamsGroupDescribe (89), version 0 (KIP-1071).
+// StreamsGroupHeartbeat (88) and StreamsGroupDescribe (89), versions 0-1 (KIP-1071), and StreamsGroupTopologyDescriptionUpdate (93), version 0.
+//   1 the description of the topology (KIP-1331), the assignor's name, the status for missing tags
 // If the coordinator finds that internal topics of the application are missing, the heartbeat's response waits until the controller has created them. If that fails, the response's status gives the reason.
 #include <fmt/format.h>
 
@@ -13,6 +14,7 @@
 #include "control/features.h"
 #include "group/streams/streams_protocol.h"
 #include "wire/messages/streams_group_describe.h"
+#include "wire/messages/streams_group_topology_description_update.h"
 
 namespace millrace::broker {
 namespace {
@@ -105,6 +107,21 @@ void handle(Call call, wire::StreamsGroupHeartbeatRequest& request) {
     if (reply.topics_to_create.empty()) return shared->reply(reply.response);
     create_topics_and_reply(shared, reply);
   });
+}
+
+void handle(Call call, wire::StreamsGroupTopologyDescriptionUpdateRequest& request) {
+  using Response = wire::StreamsGroupTopologyDescriptionUpdateResponse;
+  const Result<std::shared_ptr<GroupRunner>> runner =
+      find_group_runner(call, Operation::read, request.group_id);
+  const auto reply = [](Call& to, Result<group::Response> answer) {
+    Response refusal;
+    if (!answer.ok()) group::set_error(refusal, answer.error());
+    to.reply(answer.ok() ? group::response_as<Response>(*answer) : refusal);
+  };
+  if (!runner.ok()) return reply(call, runner.error());
+  const SharedCall shared = share(std::move(call));
+  ask_runner(shared, *runner, std::move(request),
+             [shared, reply](Result<group::Response> answer) { reply(*shared, std::move(answer)); });
 }
 
 void handle(Call call, wire::StreamsGroupDescribeRequest& request) {

@@ -21,6 +21,7 @@ class TaskAssignor {
       process_of_.push_back(processes.try_emplace(members[m].process_id, processes.size()).first->second);
       members_of_.resize(processes.size());
       members_of_[process_of_[m]].push_back(m);
+      if (racks_of_.size() < processes.size()) racks_of_.push_back(members[m].racks);
       by_load_.emplace(0, m);
       for (const TaskId& id : members[m].previous.active) {
         if (Task* task = find(id)) task->was_active.push_back(m);
@@ -59,13 +60,20 @@ class TaskAssignor {
     for (const auto holders : {&Task::was_standby, &Task::was_active}) {
       for (Task& task : tasks_) {
         for (const size_t m : task.*holders) {
-          if (needs_copy(task) && !has_copy(m, task) && load(m) < load_max) give(task, m, &Tasks::standby);
+          if (needs_copy(task) && !has_copy(m, task) && load(m) < load_max &&
+              new_racks(process_of_[m], task) == most_new_racks(task))
+            give(task, m, &Tasks::standby);
         }
       }
     }
     for (Task& task : tasks_) {
-      while (needs_copy(task))
-        give(task, least_loaded([&](size_t m) { return !has_copy(m, task); }), &Tasks::standby);
+      while (needs_copy(task)) {
+        const size_t most = most_new_racks(task);
+        const auto fits = [&](size_t m) {
+          return !has_copy(m, task) && new_racks(process_of_[m], task) == most;
+        };
+        give(task, least_loaded(fits), &Tasks::standby);
+      }
     }
   }
 
@@ -106,6 +114,23 @@ class TaskAssignor {
     return std::count(task.processes.begin(), task.processes.end(), process_of_[member]) > 0;
   }
 
+  // The number of tags in which the process differs from all that have a copy of the task.
+  size_t new_racks(size_t process, const Task& task) const {
+    size_t count = 0;
+    for (size_t tag = 0; const std::string& rack : racks_of_[process]) {
+      const auto is_there = [&](size_t other) { return racks_of_[other][tag] == rack; };
+      count += rack.empty() || std::ranges::any_of(task.processes, is_there) ? 0u : 1u;
+      ++tag;
+    }
+    return count;
+  }
+  size_t most_new_racks(const Task& task) const {
+    size_t most = 0;
+    for (size_t p = 0; p < racks_of_.size() && most < racks_of_[p].size(); ++p)
+      most = std::max(most, new_racks(p, task));
+    return most;
+  }
+
   template <class Fits>
   size_t least_loaded(Fits fits) const {
     const auto at = std::ranges::find_if(by_load_, [&](const auto& e) { return fits(e.second); });
@@ -132,7 +157,8 @@ class TaskAssignor {
   std::vector<size_t> quota_;  // of active tasks
   std::vector<size_t> process_of_;
   std::vector<std::vector<size_t>> members_of_;
-  std::set<std::pair<size_t, size_t>> by_load_;  // load, member
+  std::vector<std::vector<std::string>> racks_of_;  // by process
+  std::set<std::pair<size_t, size_t>> by_load_;     // load, member
 };
 
 }  // namespace

@@ -31,7 +31,21 @@ bool task_is_free(const StreamsGroup& group, const StreamsMember& member, const 
 
 }  // namespace
 
+bool StreamsGroup::has_running_members() const {
+  return std::ranges::any_of(members,
+                             [](const auto& member) { return member.second.epoch != kStaticLeaveEpoch; });
+}
+
+const std::string* StreamsGroup::static_member(const std::optional<std::string>& instance_id) const {
+  if (!instance_id) return nullptr;
+  const auto found = std::ranges::find_if(
+      members, [&](const auto& member) { return member.second.metadata.instance_id == instance_id; });
+  return found == members.end() ? nullptr : &found->first;
+}
+
 void StreamsGroup::set_topology(Topology changed) {
+  description = std::exchange(changed.description, {});
+  if (description.empty()) next_description_ms = 0;
   topology = std::move(changed);
   plan = {};
   subtopology_of.clear();

@@ -29,6 +29,8 @@ struct AssignmentInputs {
   int64_t metadata_hash = 0;
   int32_t validated_topology_epoch = -1;  // -1: the topics are not ready
   int32_t standby_replicas = 0;
+  std::string
+      rack_tags{};  // the keys of the client tags over which standby tasks are spread, with commas between them
   bool operator==(const AssignmentInputs&) const = default;
 };
 
@@ -43,6 +45,8 @@ struct StreamsPlan {
 struct StreamsGroup : HeartbeatGroup {
   std::map<std::string, StreamsMember> members;
   Topology topology;
+  /// The processors of the topology, for tools: an encoded StreamsGroupTopologyDescriptionUpdateRequest, or empty. It is stored in the topology's record.
+  Bytes description;
   AssignmentInputs inputs;    // of the group epoch
   int64_t first_join_ms = 0;  // wall clock; when the empty group got a member
 
@@ -53,7 +57,13 @@ struct StreamsGroup : HeartbeatGroup {
   // In memory only.
   StreamsPlan plan;
   int64_t next_creation_ms = 0;  // monotonic; missing topics are not requested again before this time
-  std::optional<std::string> shutdown_by;  // the member that asked all to stop; reset when the group is empty
+  std::optional<std::string> shutdown_by;  // the member that asked all to stop; reset when no member runs
+  int64_t next_description_ms = 0;  // monotonic; no member is asked for the description before this time
+
+  /// False if there are only static members that have left.
+  bool has_running_members() const;
+  /// The id of the member with this instance id, or nullptr.
+  const std::string* static_member(const std::optional<std::string>& instance_id) const;
 
   void set_topology(Topology changed);
   /// The member must exist.

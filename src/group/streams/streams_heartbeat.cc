@@ -1,6 +1,7 @@
 // StreamsGroupHeartbeat (88). A join only adds the member. Every later heartbeat does what is due, in this order: a new group epoch, a new target assignment, the member's next step towards its target.
 #include <fmt/format.h>
 
+#include "base/strings/text.h"
 #include "group/streams/streams_assignor.h"
 #include "group/streams/streams_protocol.h"
 
@@ -14,6 +15,7 @@ using StreamsMetadata = wire::StreamsGroupMemberMetadataValue;
 constexpr size_t kStreamsMembersMax = 10'000;
 constexpr size_t kStreamsMetadataBytesMax = 16 * 1024;
 constexpr int64_t kTopicCreationIntervalMs = 1'000;
+constexpr int64_t kDescriptionIntervalMs = 30'000;
 constexpr int64_t kTaskStartMsMax = 10'000;
 // Kafka's defaults. Members need them for warm-up tasks, which are never assigned here.
 constexpr int32_t kAcceptableRecoveryLag = 10'000;
@@ -24,8 +26,9 @@ Status check_streams_request(const StreamsRequest& r) {
   for (const std::string* id : {&r.group_id, &r.member_id}) {
     if (id->empty() || id->size() > kIdBytesMax) return invalid("GroupId or MemberId is empty or too long.");
   }
-  if (r.instance_id) return invalid("Static members need group.protocol=classic.");
-  if (r.member_epoch < kLeaveEpoch) return invalid("MemberEpoch is below -1.");
+  if (r.instance_id == "") return invalid("InstanceId is empty.");
+  if (r.member_epoch < (r.instance_id ? kStaticLeaveEpoch : kLeaveEpoch))
+    return invalid("MemberEpoch is below -1, or for a static member below -2.");
   const bool joins = r.member_epoch == kJoinEpoch;
   if (r.topology.has_value() != joins)
     return invalid("A join must have a topology, and other heartbeats must not.");
@@ -50,7 +53,7 @@ Status check_streams_request(const StreamsRequest& r) {
 Result<StreamsMetadata> updated_metadata(StreamsMetadata m, const StreamsRequest& r,
                                          const ClientContext& client) {
   if (r.topology) {
-    m.instance_id.reset();
+    m.instance_id = r.instance_id;
     m.rack_id.reset();
     m.user_endpoint.reset();
     m.client_id = client.client_id;
@@ -72,11 +75,11 @@ Result<StreamsMetadata> updated_metadata(StreamsMetadata m, const StreamsRequest
 
 // Members that were killed stay in the group until their sessions end. INVALID_REQUEST would stop the new release of the application, so it gets an error after which it tries again.
 Status check_topology_may_change(const StreamsGroup& group, Now now) {
-  if (group.members.empty()) return {};
+  if (!group.has_running_members()) return {};
   const int64_t silence_ms = 2 * int64_t{group.heartbeat_interval_ms(group.members.size(), false)};
   for (const auto& [member_id, member] : group.members) {
     const int64_t last_heartbeat_ms = member.session_deadline_ms - group.config.session_timeout_ms;
-    if (now.mono_ms - last_heartbeat_ms < silence_ms)
+    if (member.epoch != kStaticLeaveEpoch && now.mono_ms - last_heartbeat_ms < silence_ms)
       return Error(ErrorCode::invalid_request,
                    "The group's members have another topology. Stop all instances before you start the "
                    "changed application.");
@@ -91,10 +94,21 @@ int64_t initial_delay_left_ms(const StreamsGroup& group, const StreamsPlan& plan
   return waited_ms < 0 ? 0 : std::max<int64_t>(plan.initial_delay_ms - waited_ms, 0);
 }
 
+// The member's value for each of the keys in `rack_tags`; empty if it lacks that tag.
+std::vector<std::string> racks_of(const StreamsMetadata& metadata, std::string_view rack_tags) {
+  std::vector<std::string> racks;
+  for (const std::string_view key : split_list(rack_tags)) {
+    const auto tag = std::ranges::find(metadata.client_tags, key, &StreamsMetadata::KeyValue::key);
+    racks.push_back(tag == metadata.client_tags.end() ? "" : tag->value);
+  }
+  return racks;
+}
+
 std::vector<Tasks> calculate_targets(const StreamsGroup& group) {
   std::vector<TaskCandidate> candidates;
   for (const auto& [member_id, member] : group.members)
-    candidates.push_back({member.metadata.process_id, member.target});
+    candidates.push_back(
+        {member.metadata.process_id, member.target, racks_of(member.metadata, group.plan.inputs.rack_tags)});
   return assign_tasks(group.plan.layout, candidates, static_cast<size_t>(group.plan.inputs.standby_replicas));
 }
 
@@ -154,6 +168,7 @@ StreamsHeartbeatReply status_reply(StreamsGroup& group, const StreamsPlan& plan,
           ? group.config.heartbeat_interval_ms
           : group.heartbeat_interval_ms(group.members.size(), waiting && r.status->empty());
   r.acceptable_recovery_lag_legacy = kAcceptableRecoveryLag;
+  r.acceptable_recovery_lag = kAcceptableRecoveryLag;
   r.task_offset_interval_ms = kTaskOffsetIntervalMs;
   if (!plan.layout.missing_topics.empty() && now.mono_ms >= group.next_creation_ms) {
     group.next_creation_ms = now.mono_ms + kTopicCreationIntervalMs;
@@ -177,6 +192,44 @@ bool includes_tasks(const Tasks& all, const Tasks& some) {
 bool is_starting_lost_tasks(const StreamsMember& member, const Tasks& target, Now now) {
   return member.unreported_since_ms && now.mono_ms < *member.unreported_since_ms + kTaskStartMsMax &&
          !includes_tasks(target, member.current.assigned);
+}
+
+// Kafka Streams joins with a new member id after each start. The new member gets the tasks of the one that has left, and the others notice nothing.
+StreamsHeartbeatReply replace_static_member(StreamsGroup& group, const std::string& old_id,
+                                            const std::string& new_id, const StreamsMetadata& metadata,
+                                            Now now, Output& out) {
+  const StreamsMember& old = group.members.at(old_id);
+  // Another process may already have a copy of one of the tasks, so its next heartbeat has to find the free ones.
+  const bool is_same_process = metadata.process_id == old.metadata.process_id;
+  CurrentTasks current;
+  current.state = CurrentTasks::State::unreleased;
+  if (is_same_process) current = group.reconcile(old, old.target, group.assignment_epoch, Tasks());
+  if (!is_same_process || metadata.user_endpoint != old.metadata.user_endpoint ||
+      metadata.client_tags != old.metadata.client_tags)
+    write_next_epoch(out, group, group.inputs);
+  write_record(out, wire::StreamsGroupMemberMetadataKey{group.id, new_id}, metadata);
+  write_target(out, {group.id, new_id}, old.target);
+  write_current(out, {group.id, new_id}, {}, group.assignment_epoch, current);
+  if (old_id != new_id) write_removal(out, group.id, old_id);
+  StreamsHeartbeatReply reply =
+      status_reply(group, group.plan, current.state != CurrentTasks::State::stable, now);
+  reply.response.member_epoch = group.assignment_epoch;
+  send_tasks(current.assigned, reply.response);
+  return reply;
+}
+
+// What only version 1 of the response can say.
+void ask_for_details(StreamsGroup& group, const StreamsMetadata& metadata, Now now,
+                     StreamsResponse& response) {
+  if (group.description.empty() && now.mono_ms >= group.next_description_ms) {
+    group.next_description_ms = now.mono_ms + kDescriptionIntervalMs;
+    response.topology_description_required = true;
+  }
+  const std::string& keys = group.plan.inputs.rack_tags;
+  if (std::ranges::contains(racks_of(metadata, keys), ""))
+    response.status->push_back(
+        {static_cast<int8_t>(StreamsStatus::missing_client_tags),
+         fmt::format("The member needs a value for each of these client tags: {}.", bounded_text(keys))});
 }
 
 // The three steps that the head of this file names. The group's plan must be up to date.
@@ -259,18 +312,36 @@ Result<StreamsHeartbeatReply> StreamsProtocol::join(const StreamsRequest& reques
   const bool new_topology = created || topology != group.topology;
   if (new_topology) TRY(check_topology_may_change(group, now));
   const size_t size_max = std::min(group.config.size_max, kStreamsMembersMax);
-  if (group.members.size() >= size_max && !group.members.contains(request.member_id))
+  const std::string* holder = group.static_member(request.instance_id);
+  const bool has_left = holder != nullptr && group.members.at(*holder).epoch == kStaticLeaveEpoch;
+  if (holder != nullptr && *holder != request.member_id && !has_left)
+    return Error(ErrorCode::unreleased_instance_id,
+                 "The member with this instance id has not left the group.");
+  const auto known = group.members.find(request.member_id);
+  if (known != group.members.end() && known->second.metadata.instance_id != request.instance_id)
+    return Error(ErrorCode::invalid_request, "The member has joined with another instance id.");
+  if (group.members.size() >= size_max && known == group.members.end() && !has_left)
     return Error(ErrorCode::group_max_size_reached,
                  fmt::format("The group already has {} members.", size_max));
   if (created) TRY(shard_.claim(group.id, kType, out));
 
+  // The application may have been changed, and have other processors with the same topics.
+  if (new_topology || (!group.description.empty() && !group.has_running_members()))
+    write_record(out, wire::StreamsGroupTopologyKey{group.id}, topology);
+  if (has_left && !new_topology) {
+    plan_of(group);
+    return replace_static_member(group, *holder, request.member_id, metadata, now, out);
+  }
+  // These are static members that have left.
+  for (auto left = group.members.begin(); new_topology && left != group.members.end(); ++left)
+    write_removal(out, group.id, left->first);
+
   const StreamsPlan plan = make_plan(group.id, topology);
-  if (new_topology) write_record(out, wire::StreamsGroupTopologyKey{group.id}, topology);
   write_record(out, wire::StreamsGroupMemberMetadataKey{group.id, request.member_id}, metadata);
   write_next_epoch(out, group, plan.inputs);
   StreamsHeartbeatReply reply = status_reply(group, plan, true, now);
   reply.response.member_epoch = group.assignment_epoch;
-  if (const auto known = group.members.find(request.member_id); known != group.members.end()) {
+  if (known != group.members.end() && !new_topology) {
     // The member keeps its tasks: this may be a delayed copy of its first join. A member that really joins again confirms pending revocations with its next heartbeat.
     touch(group, known->second, now);
     reply.response.member_epoch = known->second.epoch;
@@ -288,15 +359,25 @@ Result<StreamsHeartbeatReply> StreamsProtocol::heartbeat(const StreamsRequest& r
   StreamsGroup* group = open(request.group_id);
   if (group == nullptr) return shard_.not_found(request.group_id, kType);
   const auto found = group->members.find(request.member_id);
-  if (found == group->members.end())
-    return Error(ErrorCode::unknown_member_id, "The group has no such member.");
+  if (found == group->members.end() ||
+      (request.instance_id && request.instance_id != found->second.metadata.instance_id)) {
+    return group->static_member(request.instance_id) != nullptr
+               ? Error(ErrorCode::fenced_instance_id, "Another member has taken over this instance id.")
+               : Error(ErrorCode::unknown_member_id, "The group has no such member.");
+  }
   StreamsMember& member = found->second;
   const bool shuts_down = request.shutdown_application && !group->shutdown_by;
-  if (request.member_epoch == kLeaveEpoch) {
+  if (request.member_epoch < 0) {
     if (shuts_down) group->shutdown_by = request.member_id;
-    remove_members(*group, {request.member_id}, now, out);
+    if (request.member_epoch == kLeaveEpoch) {
+      remove_members(*group, {request.member_id}, now, out);
+    } else {
+      // Its tasks wait for its return until the session ends. Those that it was giving up are free now.
+      const CurrentTasks kept = group->reconcile(member, member.current.assigned, member.epoch, Tasks());
+      write_current(out, {group->id, request.member_id}, member, kStaticLeaveEpoch, kept);
+    }
     StreamsHeartbeatReply reply;
-    reply.response.member_epoch = kLeaveEpoch;
+    reply.response.member_epoch = request.member_epoch;
     return reply;
   }
 
@@ -311,7 +392,9 @@ Result<StreamsHeartbeatReply> StreamsProtocol::heartbeat(const StreamsRequest& r
   if (owned == member.current.assigned) member.unreported_since_ms.reset();
   touch(*group, member, now);
   plan_of(*group);
-  return advance_streams_member(*group, request, owned, member_changed, now, out);
+  StreamsHeartbeatReply reply = advance_streams_member(*group, request, owned, member_changed, now, out);
+  if (client.api_version >= 1) ask_for_details(*group, metadata, now, reply.response);
+  return reply;
 }
 
 }  // namespace millrace::group

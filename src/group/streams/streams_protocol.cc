@@ -1,12 +1,33 @@
-// What is read from streams groups: their state, their plan, the owners of partitions, StreamsGroupDescribe (89).
+// What is read from streams groups: their state, their plan, the owners of partitions, StreamsGroupDescribe (89). And the description of the topology (93), which only that request needs.
 #include "group/streams/streams_protocol.h"
 
 #include "wire/messages/streams_group_describe.h"
+#include "wire/messages/streams_group_topology_description_update.h"
 
 namespace millrace::group {
 namespace {
 
 using StreamsDescription = wire::StreamsGroupDescribeResponse;
+
+using DescriptionUpdate = wire::StreamsGroupTopologyDescriptionUpdateRequest;
+
+void describe_processors(const StreamsGroup& group, StreamsDescription::DescribedGroup& described) {
+  constexpr int8_t kNotStored = 1, kAvailable = 3;
+  const Result<DescriptionUpdate> stored = wire::decode_versioned<DescriptionUpdate>(group.description);
+  described.topology_description_status = stored ? kAvailable : kNotStored;
+  if (!stored) return;
+  const auto node = [](const DescriptionUpdate::TopologyDescriptionNode& n) {
+    return StreamsDescription::TopologyDescriptionNode{n.name,       n.node_type, n.source_topics,
+                                                       n.sink_topic, n.stores,    n.successors};
+  };
+  auto& out = described.topology_description.emplace();
+  for (const auto& sub : stored->topology_description.subtopologies) {
+    out.subtopologies.push_back({sub.subtopology_id, {}});
+    std::ranges::transform(sub.nodes, std::back_inserter(out.subtopologies.back().nodes), node);
+  }
+  for (const auto& store : stored->topology_description.global_stores)
+    out.global_stores.push_back({node(store.source), node(store.processor)});
+}
 
 StreamsDescription::Topology describe_topology(const Topology& topology, const TaskLayout& layout) {
   const auto describe_topics = [&](const std::vector<Topology::TopicInfo>& topics) {
@@ -36,6 +57,7 @@ StreamsDescription::Member describe_streams_member(const std::string& member_id,
   StreamsDescription::Member m;
   m.member_id = member_id;
   m.member_epoch = member.epoch;
+  m.instance_id = metadata.instance_id;
   m.rack_id = metadata.rack_id;
   m.client_id = metadata.client_id;
   m.client_host = metadata.client_host;
@@ -69,8 +91,38 @@ void StreamsProtocol::handle(Token token, const wire::StreamsGroupDescribeReques
     described.topology = describe_topology(group->topology, plan_of(*group).layout);
     for (const auto& [member_id, member] : group->members)
       described.members.push_back(describe_streams_member(member_id, member));
+    described.assignor_name = "sticky";
+    if (request.include_topology_description) describe_processors(*group, described);
   }
   out.reply(token, std::move(response));
+}
+
+void StreamsProtocol::handle(Token token, const DescriptionUpdate& request, const ClientContext&, Now,
+                             Output& out) {
+  out.only_records = true;
+  wire::StreamsGroupTopologyDescriptionUpdateResponse response;
+  if (const Status stored = store_description(request, out); !stored) set_error(response, stored.error());
+  out.reply(token, std::move(response));
+}
+
+Status StreamsProtocol::store_description(const DescriptionUpdate& request, Output& out) {
+  StreamsGroup* group = open(request.group_id);
+  if (group == nullptr || !group->members.contains(request.member_id))
+    return Error(ErrorCode::unknown_member_id, "The group has no such member.");
+  if (request.topology_epoch != group->topology.epoch)
+    return Error(ErrorCode::invalid_request, "The group's topology has another epoch.");
+  DescriptionUpdate stored;
+  stored.topology_description = request.topology_description;
+  Topology topology = group->topology;
+  topology.description = wire::encode_versioned(stored, 0);
+  if (wire::encode_versioned(topology, 0).size() > shard_.limits.group_record_bytes_max) {
+    group->next_description_ms = kNoDeadline;
+    return Error(ErrorCode::streams_topology_description_update_failed,
+                 "The description is too large to be stored.");
+  }
+  if (topology.description != group->description)
+    write_record(out, wire::StreamsGroupTopologyKey{group->id}, topology);
+  return {};
 }
 
 std::string_view StreamsProtocol::state_of(const StreamsGroup& group) const {
@@ -129,6 +181,7 @@ StreamsPlan StreamsProtocol::make_plan(const std::string& group_id, const Topolo
     plan.inputs.metadata_hash ^= shard_.cached_topic_hash(name);
   plan.inputs.validated_topology_epoch = plan.layout.problem ? -1 : topology.epoch;
   plan.inputs.standby_replicas = config.standby_replicas;
+  plan.inputs.rack_tags = config.rack_tags;
   plan.initial_delay_ms = config.initial_rebalance_delay_ms;
   plan.cluster_version = shard_.cluster_version;
   return plan;

@@ -8,7 +8,8 @@
 
 namespace millrace::wire {
 struct StreamsGroupDescribeRequest;
-}
+struct StreamsGroupTopologyDescriptionUpdateRequest;
+}  // namespace millrace::wire
 
 namespace millrace::group {
 
@@ -22,12 +23,15 @@ class StreamsProtocol final : public HeartbeatProtocol<StreamsGroup, GroupType::
  public:
   using HeartbeatProtocol::HeartbeatProtocol;
 
-  /// Errors: invalid_request, streams_invalid_topology, group_id_not_found, unknown_member_id, fenced_member_epoch, group_max_size_reached, policy_violation, coordinator_load_in_progress (the topology is new, and the sessions of the old members are running out).
+  /// Errors: invalid_request, streams_invalid_topology, group_id_not_found, unknown_member_id, fenced_member_epoch, fenced_instance_id, unreleased_instance_id, group_max_size_reached, policy_violation, coordinator_load_in_progress (the topology is new, and the sessions of the old members are running out).
   void handle(Token token, const wire::StreamsGroupHeartbeatRequest& request, const ClientContext& client,
               Now now, Output& out);
   /// Error for each group: group_id_not_found.
   void handle(Token token, const wire::StreamsGroupDescribeRequest& request, const ClientContext& client,
               Now now, Output& out);
+  /// Errors: unknown_member_id, invalid_request (another topology epoch), streams_topology_description_update_failed (too large).
+  void handle(Token token, const wire::StreamsGroupTopologyDescriptionUpdateRequest& request,
+              const ClientContext& client, Now now, Output& out);
 
   Status apply(int16_t record_type, ByteView key, std::optional<ByteView> value, Now now) override;
   void remove(const std::string& group_id, Output& out) override;
@@ -41,6 +45,7 @@ class StreamsProtocol final : public HeartbeatProtocol<StreamsGroup, GroupType::
   // streams_protocol.cc
   std::string_view state_of(const StreamsGroup& group) const override;
   std::optional<int32_t> rebalance_timeout_ms(const StreamsMember& member) const override;
+  Status store_description(const wire::StreamsGroupTopologyDescriptionUpdateRequest& request, Output& out);
   StreamsPlan make_plan(const std::string& group_id, const Topology& topology) const;
   /// Brings the group's plan up to date.
   const StreamsPlan& plan_of(StreamsGroup& group) const;
@@ -58,6 +63,10 @@ class StreamsProtocol final : public HeartbeatProtocol<StreamsGroup, GroupType::
 
 /// Adds the record that increases the group epoch by one.
 void write_next_epoch(Output& out, const StreamsGroup& group, const AssignmentInputs& inputs);
+/// Adds the record of one member's target.
+void write_target(Output& out, const wire::StreamsGroupTargetAssignmentMemberKey& key, const Tasks& target);
+/// Adds the tombstones of a member.
+void write_removal(Output& out, const std::string& group_id, const std::string& member_id);
 /// Adds the records of a target assignment. `targets` is in the order of the group's members.
 void write_targets(Output& out, const StreamsGroup& group, const std::vector<Tasks>& targets, int32_t epoch,
                    Now now);
@@ -71,6 +80,10 @@ struct ServedBy<wire::StreamsGroupHeartbeatRequest> {
 };
 template <>
 struct ServedBy<wire::StreamsGroupDescribeRequest> {
+  using type = StreamsProtocol;
+};
+template <>
+struct ServedBy<wire::StreamsGroupTopologyDescriptionUpdateRequest> {
   using type = StreamsProtocol;
 };
 

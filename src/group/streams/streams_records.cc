@@ -19,6 +19,7 @@ using CurrentTasksValue = wire::StreamsGroupCurrentMemberAssignmentValue;
 using TopologyKey = wire::StreamsGroupTopologyKey;
 
 constexpr const char* kStandbyReplicasKey = "num.standby.replicas";
+constexpr const char* kRackTagsKey = "rack.aware.assignment.tags";
 
 AssignmentInputs read_inputs(const StreamsEpochValue& value) {
   AssignmentInputs inputs{value.metadata_hash, value.validated_topology_epoch, 0};
@@ -26,6 +27,7 @@ AssignmentInputs read_inputs(const StreamsEpochValue& value) {
   for (const auto& [key, text] : *value.last_assignment_configs) {
     if (key == kStandbyReplicasKey)
       std::from_chars(text.data(), text.data() + text.size(), inputs.standby_replicas);
+    if (key == kRackTagsKey) inputs.rack_tags = text;
   }
   return inputs;
 }
@@ -52,7 +54,7 @@ void erase_streams_member(StreamsGroup& group, const std::string& member_id) {
   if (!group.members.contains(member_id)) return;
   group.set_current(member_id, {});
   group.members.erase(member_id);
-  if (group.members.empty()) group.shutdown_by.reset();
+  if (group.shutdown_by && !group.has_running_members()) group.shutdown_by.reset();
 }
 
 }  // namespace
@@ -64,7 +66,21 @@ void write_next_epoch(Output& out, const StreamsGroup& group, const AssignmentIn
   value.validated_topology_epoch = inputs.validated_topology_epoch;
   value.last_assignment_configs.emplace().push_back(
       {kStandbyReplicasKey, std::to_string(inputs.standby_replicas)});
+  if (!inputs.rack_tags.empty()) value.last_assignment_configs->push_back({kRackTagsKey, inputs.rack_tags});
   write_record(out, StreamsEpochKey{group.id}, value);
+}
+
+void write_target(Output& out, const TaskTargetKey& key, const Tasks& target) {
+  TaskTargetValue value;
+  list_tasks(target.active, value.active_tasks);
+  list_tasks(target.standby, value.standby_tasks);
+  write_record(out, key, value);
+}
+
+void write_removal(Output& out, const std::string& group_id, const std::string& member_id) {
+  write_tombstone(out, CurrentTasksKey{group_id, member_id});
+  write_tombstone(out, TaskTargetKey{group_id, member_id});
+  write_tombstone(out, StreamsMemberKey{group_id, member_id});
 }
 
 void write_targets(Output& out, const StreamsGroup& group, const std::vector<Tasks>& targets, int32_t epoch,
@@ -73,11 +89,7 @@ void write_targets(Output& out, const StreamsGroup& group, const std::vector<Tas
   auto next = targets.begin();
   for (const auto& [member_id, member] : group.members) {
     const Tasks& target = *next++;
-    if (target == member.target) continue;
-    TaskTargetValue value;
-    list_tasks(target.active, value.active_tasks);
-    list_tasks(target.standby, value.standby_tasks);
-    write_record(out, TaskTargetKey{group.id, member_id}, value);
+    if (target != member.target) write_target(out, {group.id, member_id}, target);
   }
   write_record(out, TaskTargetEpochKey{group.id}, TaskTargetEpochValue{epoch, now.wall_ms});
 }
@@ -106,11 +118,7 @@ void StreamsProtocol::remove_members(const StreamsGroup& group, const std::vecto
                                      Now, Output& out) {
   // The epoch comes first, because the records may need several batches and the last one may be lost.
   write_next_epoch(out, group, group.inputs);
-  for (const std::string& member_id : member_ids) {
-    write_tombstone(out, CurrentTasksKey{group.id, member_id});
-    write_tombstone(out, TaskTargetKey{group.id, member_id});
-    write_tombstone(out, StreamsMemberKey{group.id, member_id});
-  }
+  for (const std::string& member_id : member_ids) write_removal(out, group.id, member_id);
 }
 
 void StreamsProtocol::remove(const std::string& group_id, Output& out) {
@@ -163,6 +171,7 @@ Status StreamsProtocol::apply(int16_t record_type, ByteView key, std::optional<B
             if (current.assigned != member.current.assigned) member.unreported_since_ms = now.mono_ms;
             group.set_current(k.member_id, std::move(current));
             touch(group, member, now);
+            if (group.shutdown_by && !group.has_running_members()) group.shutdown_by.reset();
           });
     default:
       return {};  // type 18 was written only before the protocol was released

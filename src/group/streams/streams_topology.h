@@ -41,6 +41,7 @@ enum class StreamsStatus : int8_t {
   missing_internal_topics = 3,
   shutdown_application = 4,
   assignment_delayed = 5,
+  missing_client_tags = 6,  // only in version 1
 };
 
 /// A topology applied to the topics that exist.

@@ -146,12 +146,10 @@ def test_versions(c):
             missing.add(name)
         elif ours[0] > versions[0] or ours[1] < versions[-1] - request.get("latestVersionUnstable", False):
             behind[name] = ours
-    missing -= {"StreamsGroupTopologyDescriptionUpdate", "UnregisterController"}
-    behind = behind.keys() - {"TxnOffsetCommit", "DeleteGroups", "StreamsGroupHeartbeat", "StreamsGroupDescribe"}
     assert sorted(missing) == [f"{verb}ShareGroupState" for verb in ("Delete", "Initialize", "Read", "Write")], (
-        "of the requests of Kafka 4.3.1, only those that no client may send are not offered"
+        "of the requests of Kafka 4.4.0, only those that no client may send are not offered"
     )
-    assert not behind, "all are served in all their stable versions"
+    assert behind == {}, "all are served in all their stable versions"
 
 
 def test_misrouted(c):

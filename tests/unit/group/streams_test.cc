@@ -5,6 +5,7 @@
 #include "group/streams/streams_protocol.h"
 #include "unit/group/shard_host.h"
 #include "wire/messages/streams_group_describe.h"
+#include "wire/messages/streams_group_topology_description_update.h"
 
 namespace millrace::group::streams_test {
 namespace {
@@ -38,6 +39,7 @@ struct Thread {
   int32_t endpoint_epoch = -1;
   Tasks running{};
   bool report = false;
+  std::optional<std::string> instance{};
 };
 
 struct App : testing::ShardHost {
@@ -54,6 +56,7 @@ struct App : testing::ShardHost {
     r.group_id = "app";
     r.member_id = id;
     r.member_epoch = t.epoch;
+    r.instance_id = t.instance;
     r.endpoint_information_epoch = t.endpoint_epoch;
     if (t.epoch == 0) {
       r.topology = topology;
@@ -69,8 +72,10 @@ struct App : testing::ShardHost {
     return r;
   }
   // The thread does not see the response.
-  ErrorCode ask(const Beat& request) {
-    send(request, {});
+  ErrorCode ask(const Beat& request, int16_t version = 0) {
+    ClientContext client;
+    client.api_version = version;
+    send(request, client);
     last = only_reply<StreamsHeartbeatReply>();
     return error_from_wire(last.response.error_code);
   }
@@ -85,9 +90,12 @@ struct App : testing::ShardHost {
     t.report = t.running != before;
   }
   void leave(const std::string& id) {
-    threads.at(id).epoch = kLeaveEpoch;
+    threads.at(id).epoch = threads.at(id).instance ? kStaticLeaveEpoch : kLeaveEpoch;
     beat(id);
     threads.erase(id);
+  }
+  void add_static(const std::string& id, const std::string& instance) {
+    threads[id] = {.process = id.substr(0, 1), .instance = instance};
   }
   void run(const std::vector<std::string>& joining = {}) {
     for (const auto& id : joining) beat(id);
@@ -102,7 +110,7 @@ struct App : testing::ShardHost {
     return codes;
   }
   wire::StreamsGroupDescribeResponse::DescribedGroup describe() {
-    send(wire::StreamsGroupDescribeRequest{{"app"}}, {});
+    send(wire::StreamsGroupDescribeRequest{{"app"}, false, true}, {});
     return only_reply<wire::StreamsGroupDescribeResponse>().groups.at(0);
   }
   template <class Request = OffsetCommitRequest>
@@ -127,7 +135,7 @@ size_t checked_copies(const std::vector<TaskCandidate>& members) {
   TaskSet active;
   std::set<std::pair<std::string, TaskId>> copies;
   bool unique = true;
-  for (const auto& [process, tasks] : members) {
+  for (const auto& [process, tasks, racks] : members) {
     for (const TaskId& task : tasks.active)
       unique &= active.insert(task).second && copies.emplace(process, task).second;
     for (const TaskId& task : tasks.standby) unique &= copies.emplace(process, task).second;
@@ -172,7 +180,7 @@ TEST_CASE("a refused streams heartbeat writes nothing", "[streams]") {
   CHECK(answer([](Beat& r) { r.member_id = ""; }) == ErrorCode::invalid_request);
   CHECK(answer([](Beat& r) { r.topology.reset(); }) == ErrorCode::invalid_request);
   CHECK(answer([](Beat& r) { r.standby_tasks.reset(); }) == ErrorCode::invalid_request);
-  CHECK(answer([](Beat& r) { r.instance_id = "i"; }) == ErrorCode::invalid_request);
+  CHECK(answer([](Beat& r) { r.instance_id = ""; }) == ErrorCode::invalid_request);
   CHECK(answer([](Beat& r) { r.rack_id = std::string(20'000, 'r'); }) == ErrorCode::invalid_request);
   const ErrorCode bad = ErrorCode::streams_invalid_topology;
   CHECK(answer([](Beat& r) { r.topology->subtopologies[1].subtopology_id = "0"; }) == bad);
@@ -276,6 +284,103 @@ TEST_CASE("a streams group takes a changed topology when its members are gone", 
   app.take_replies();
   app.reload();
   CHECK(error_from_wire(app.describe().error_code) == ErrorCode::group_id_not_found);
+}
+
+TEST_CASE("a static stream thread gets its tasks back, and the others notice nothing", "[streams]") {
+  App app;
+  app.add_static("a1", "host");
+  app.run({"a1", "b"});
+  const Thread before = app.threads.at("a1");
+  const int32_t epoch = app.describe().group_epoch;
+  app.add_static("a2", "host");
+  CHECK(app.ask(app.request_of("a2")) == ErrorCode::unreleased_instance_id);
+  app.leave("a1");
+  app.reload();
+  app.advance(5'000);
+  app.beat("b");
+  app.beat("a2");
+  CHECK(app.threads.at("a2").running == before.running);
+  app.run();
+  app.reload();
+  CHECK(app.describe().group_epoch == epoch);
+  CHECK(app.describe().group_state == "Stable");
+  CHECK(app.describe().members.at(0).instance_id == "host");
+  app.threads["a1"] = before;
+  CHECK(app.ask(app.request_of("a1")) == ErrorCode::fenced_instance_id);
+  CHECK(app.commit("a1", before.epoch, 0) == ErrorCode::unknown_member_id);
+  app.threads.erase("a1");
+
+  app.leave("a2");
+  SECTION("it returns in another process") {
+    app.add_static("c", "host");
+    app.run();
+    CHECK(app.threads.at("c").running == before.running);
+  }
+  SECTION("it does not return") {
+    for (int i = 0; i < 8; ++i) app.run();
+    CHECK(app.threads.at("b").running.active.size() == 8);
+  }
+}
+
+TEST_CASE("static stream threads that have left keep neither a shutdown nor an old topology", "[streams]") {
+  App app;
+  for (const char* id : {"a", "b"}) app.add_static(id, id);
+  app.run();
+  Beat stop = app.request_of("a");
+  stop.shutdown_application = true;
+  app.ask(stop);
+  for (const char* id : {"a", "b"}) app.leave(id);
+  const bool changes = GENERATE(false, true);
+  if (changes) app.topology.subtopologies.pop_back();
+  app.add_static("a2", "a");
+  app.run();
+  CHECK(app.statuses().empty());
+  CHECK(app.describe().members.size() == (changes ? 1 : 2));
+  CHECK(app.threads.at("a2").running.active.size() == 4);
+}
+
+TEST_CASE("standby tasks go to other racks", "[streams]") {
+  TaskLayout layout;
+  layout.subtopologies = {{"0", {8, true}}};
+  std::vector<TaskCandidate> members{{"a"}, {"b"}, {"c"}, {"d"}};
+  for (size_t m = 0; const Tasks& tasks : assign_tasks(layout, members, 1)) {
+    members[m].previous = tasks;
+    members[m].racks = {m < 2 ? "east" : "west"};
+    ++m;
+  }
+  std::set<std::pair<TaskId, std::string>> copies;
+  for (size_t m = 0; const Tasks& tasks : assign_tasks(layout, members, 1)) {
+    for (const TaskSet* role : {&tasks.active, &tasks.standby}) {
+      for (const TaskId& task : *role) copies.emplace(task, members[m].racks[0]);
+    }
+    ++m;
+  }
+  CHECK(copies.size() == 16);
+}
+
+TEST_CASE("a streams group asks one member for the description of its topology, and stores it", "[streams]") {
+  App app;
+  app.run({"a", "b"});
+  CHECK_FALSE(app.describe().topology_description);
+  for (const char* id : {"a", "b"}) {
+    app.ask(app.request_of(id), 1);
+    CHECK(app.last.response.topology_description_required == (*id == 'a'));
+  }
+  wire::StreamsGroupTopologyDescriptionUpdateRequest update{"app", "stranger", 0, {}};
+  update.topology_description.subtopologies.push_back({"0", {}});
+  const auto answer = [&] {
+    app.send(update, {});
+    return error_from_wire(app.only_reply<wire::StreamsGroupTopologyDescriptionUpdateResponse>().error_code);
+  };
+  CHECK(answer() == ErrorCode::unknown_member_id);
+  update.member_id = "a";
+  CHECK(answer() == ErrorCode::none);
+  app.reload();
+  app.run({"c"});
+  CHECK(app.describe().topology_description.value().subtopologies.size() == 1);
+  for (const char* id : {"a", "b", "c"}) app.leave(id);
+  app.beat("d");
+  CHECK_FALSE(app.describe().topology_description);
 }
 
 TEST_CASE("a stream thread commits only for tasks that it has owned since its epoch", "[streams]") {

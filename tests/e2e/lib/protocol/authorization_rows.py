@@ -167,6 +167,7 @@ def rows(prefix, topic_id, new_topic, share_session):
     for api in "ConsumerGroupHeartbeat", "ShareGroupHeartbeat":
         row(api, group(READ), topic(DESCRIBE), GroupId=g, MemberId="unknown", MemberEpoch=9, SubscribedTopicNames=[t])
     row("StreamsGroupHeartbeat", group(READ), topic(DESCRIBE), GroupId=g, MemberEpoch=9, **streams_join(t))
+    row("StreamsGroupTopologyDescriptionUpdate", group(READ), GroupId=g, MemberId="stranger")
     for kind in "Consumer", "Share", "Streams":  # each has a member with an assignment
         row(f"{kind}GroupDescribe", group(DESCRIBE, f"{prefix}.{kind}"), topic(DESCRIBE), GroupIds=[f"{prefix}.{kind}"])
     idle = f"{prefix}.idle"  # a share group without members
@@ -220,7 +221,14 @@ def rows(prefix, topic_id, new_topic, share_session):
         row(api, cluster(DESCRIBE))
     for api in "ListConfigResources", "DescribeClientQuotas":
         row(api, cluster(DESCRIBE_CONFIGS))
-    for api in "AlterPartitionReassignments", "UpdateFeatures", "UnregisterBroker", "AddRaftVoter", "RemoveRaftVoter":
+    for api in (
+        "AlterPartitionReassignments",
+        "UpdateFeatures",
+        "UnregisterBroker",
+        "UnregisterController",
+        "AddRaftVoter",
+        "RemoveRaftVoter",
+    ):
         row(api, cluster(ALTER))
     row("AlterReplicaLogDirs", cluster(ALTER), Dirs=[dict(Path="/absent", Topics=numbered)])
     row("ElectLeaders", cluster(ALTER), TopicPartitions=[dict(Topic=t, Partitions=[0])])
