@@ -93,7 +93,9 @@ Outcome check_credential_change(const meta::Image& image, const std::string& use
   }
   if (change.salt.empty() || change.salt.size() > kSaltBytesMax)
     return {ErrorCode::unacceptable_credential, "The salt is empty or too long."};
-  if (change.salted_password.size() != security::digest_bytes(security::hash_of(change.mechanism)))
+  const size_t key_bytes = security::digest_bytes(security::hash_of(change.mechanism));
+  const bool has_keys = change.stored_key.size() == key_bytes && change.server_key.size() == key_bytes;
+  if (change.salted_password.empty() ? !has_keys : change.salted_password.size() != key_bytes)
     return {ErrorCode::unacceptable_credential, "The salted password has the wrong length."};
   return {};
 }
@@ -104,8 +106,11 @@ Result<std::optional<security::ScramCredential>> changed_credential(const meta::
                                                                     const CredentialChange& change) {
   std::optional<security::ScramCredential> next;
   if (!change.remove)
-    next = security::credential_of_salted_password(change.mechanism, change.salted_password, change.salt,
-                                                   change.iterations);
+    next =
+        change.salted_password.empty()
+            ? security::ScramCredential{change.salt, change.stored_key, change.server_key, change.iterations}
+            : security::credential_of_salted_password(change.mechanism, change.salted_password, change.salt,
+                                                      change.iterations);
   if (!change.rotates) return next;
   TRY(meta::check_format_level(image.format_level(), meta::kFormatTeams));
   const security::ScramCredential* present = image.scram_credential(user, change.mechanism);

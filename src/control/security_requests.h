@@ -32,6 +32,9 @@ struct CredentialChange {
   Bytes salted_password{};
   /// A step of a rotation: a new password keeps the present one as the old password, and a removal removes only that.
   bool rotates = false;
+  /// In place of `salted_password`, for a credential from another cluster.
+  Bytes stored_key{};
+  Bytes server_key{};
 };
 
 /// All changes of one user are made, or none (KIP-554). Errors: unacceptable_credential,

@@ -50,7 +50,9 @@ void handle(Call call, wire::AlterUserScramCredentialsRequest& request) {
                                  .iterations = u.iterations,
                                  .salt = std::move(u.salt),
                                  .salted_password = std::move(u.salted_password),
-                                 .rotates = u.rotates});
+                                 .rotates = u.rotates,
+                                 .stored_key = std::move(u.stored_key),
+                                 .server_key = std::move(u.server_key)});
   }
   std::map<std::string, const char*> subjects;  // of the audit log, by user
   for (const auto& [user, changes] : ask.users) {

@@ -147,6 +147,15 @@ void add_user(CommandTable& table) {
   CLI::App* c = table.broker_command(*user, "delete", "Delete a user; ACLs, roles and quotas remain", o);
   c->add_option("name", o.name, "User")->required()->type_name("NAME");
   add_yes(c, o.yes);
+
+  auto& imported = table.make_options<UserImport>();
+  c = table.broker_command(*user, "import", "Take the SCRAM users of a Kafka cluster, with their passwords",
+                           imported);
+  c->add_option("directory", imported.directory, "Kafka's __cluster_metadata-0, of any node, or a copy of it")
+      ->required()
+      ->type_name("DIR");
+  c->add_flag("--replace", imported.replace, "Also replace the passwords of users that exist here");
+  add_dry_run(c, imported.dry_run);
 }
 
 void add_acl(CommandTable& table) {

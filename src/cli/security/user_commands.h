@@ -24,10 +24,16 @@ struct UserDelete {
   bool yes = false;
 };
 struct UserList {};
+struct UserImport {
+  std::string directory;  // of Kafka's metadata log
+  bool replace = false;
+  bool dry_run = false;
+};
 
 Status execute(const UserPassword& options, const CommandContext& context);
 Status execute(const UserRetirePassword& options, const CommandContext& context);
 Status execute(const UserDelete& options, const CommandContext& context);
 Status execute(const UserList& options, const CommandContext& context);
+Status execute(const UserImport& options, const CommandContext& context);
 
 }  // namespace millrace::cli
