@@ -224,7 +224,6 @@ struct CommitPointsReply {
 struct ChangeMirror {
   /// A local leader epoch stays at least this far above the source's, so that clients accept the new leader at any time.
   static constexpr int32_t kEpochGap = meta::Cut::kEpochGap;
-  static constexpr size_t kAclsMax = 50'000;
 
   std::optional<meta::MirrorRecord> mirror{};
   bool sets_acls = false;  ///< `mirror` has all ACLs of the source

@@ -1,10 +1,13 @@
 #include "meta/mirror_state.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "base/strings/text.h"
 #include "meta/config_view.h"
 #include "meta/options.h"
+#include "security/acls/roles.h"
 
 namespace millrace::meta {
 
@@ -37,6 +40,18 @@ int64_t MirroredTopic::tombstone_lifetime_ms() const {
   return lifetime == settings.end() ? 0 : parse_integer(lifetime->second).value_or(0);
 }
 
+Status check_copied_acl(const security::Acl& acl, bool source_has_roles) {
+  TRY(security::check(acl));
+  // The source's authorizer may know groups. Here the entry would deny nothing, while those that allow were copied.
+  if (acl.permission != security::Permission::deny || acl.principal.starts_with("User:") ||
+      (source_has_roles && acl.principal.starts_with(security::kRoleType)))
+    return {};
+  return Error(
+      ErrorCode::policy_violation,
+      fmt::format("'{}' would have no effect here. In the source, replace it by an entry for each user",
+                  to_string(acl)));
+}
+
 SettingFate fate_of_setting(std::string_view key, std::string_view value, int8_t source) {
   // Another default here would delete records that the source still has.
   constexpr auto kAlsoAsDefault = std::to_array<std::string_view>(
@@ -52,7 +67,8 @@ SettingFate fate_of_setting(std::string_view key, std::string_view value, int8_t
       (origin == ConfigSource::default_config && !std::ranges::contains(kAlsoAsDefault, key)))
     return SettingFate::local;
   const OptionDef* option = find_topic_option(key);
-  if (option != nullptr && check_option_value(*option, value).ok()) return SettingFate::copied;
+  if (option != nullptr && option->used && check_option_value(*option, value).ok())
+    return SettingFate::copied;
   return option != nullptr || origin == ConfigSource::dynamic_topic ? SettingFate::unsupported
                                                                     : SettingFate::local;
 }

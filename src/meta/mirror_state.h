@@ -10,6 +10,7 @@
 #include "base/ids.h"
 #include "base/uuid.h"
 #include "security/acls/acl.h"
+#include "wire/cluster_setting.h"
 #include "wire/mirror_phase.h"
 
 namespace millrace::meta {
@@ -20,6 +21,8 @@ using millrace::MirrorPhase;
 bool may_become(MirrorPhase from, MirrorPhase to);
 
 struct Mirror {
+  static constexpr size_t kAclsMax = 50'000;
+
   int64_t revision = 0;  ///< grows with each change
   std::string bootstrap{};
   std::string secrets{};  ///< the name of a file in mirror.secrets.dir, or empty
@@ -34,6 +37,16 @@ struct Mirror {
   std::set<security::Acl> acls{};  ///< those that this mirror has added, and so may remove
   /// The ids of all clusters whose ACLs reach this one through the mirror.
   std::set<std::string> upstream_clusters{};
+
+  // The rest is empty below kFormatTimelines.
+  bool copies_settings = false;
+  /// As last copied, so that a local change lasts until the source changes the same key.
+  ClusterSettings settings{};
+  std::set<std::string> upstream_of_settings{};  ///< as `upstream_clusters`
+  std::string transactional_ids{};               ///< a regular expression
+  int64_t reversed_ms = 0;  ///< the wall time of `reverse`, if that has created the mirror
+  /// This cluster's own settings of the topics that a resync has deleted and not yet created again.
+  ClusterSettings resynced_settings{};
   bool operator==(const Mirror&) const = default;
 };
 
@@ -79,6 +92,9 @@ using MirroredTopicRef = std::shared_ptr<const MirroredTopic>;
 inline bool can_be_mirrored(std::string_view topic) {
   return !topic.starts_with("__");
 }
+
+/// Errors: those of security::check(), and policy_violation.
+Status check_copied_acl(const security::Acl& acl, bool source_has_roles);
 
 enum class SettingFate : uint8_t {
   copied,

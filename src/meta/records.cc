@@ -570,6 +570,34 @@ Result<MirrorPhase> phase_from_pb(uint32_t number) {
   return static_cast<MirrorPhase>(number);
 }
 
+using PbClusterSettings = google::protobuf::RepeatedPtrField<pb::Mirror::Setting>;
+
+void put_cluster_settings(const ClusterSettings& in, PbClusterSettings& out) {
+  for (const auto& [setting, value] : in) {
+    pb::Mirror::Setting& s = *out.Add();
+    s.set_owner(static_cast<uint32_t>(setting.owner));
+    s.set_name(setting.name);
+    for (const auto& [type, name] : setting.entity) {
+      pb::Mirror::Setting::EntityPart& part = *s.add_entity();
+      part.set_type(type);
+      if (name) part.set_name(*name);
+    }
+    s.set_key(setting.key);
+    s.set_value(value);
+  }
+}
+
+ClusterSettings get_cluster_settings(const PbClusterSettings& in) {
+  ClusterSettings out;
+  for (const pb::Mirror::Setting& s : in) {
+    ClusterSetting setting{static_cast<ClusterSetting::Owner>(s.owner()), s.name(), {}, s.key()};
+    for (const pb::Mirror::Setting::EntityPart& part : s.entity())
+      setting.entity[part.type()] = part.has_name() ? std::optional(part.name()) : std::nullopt;
+    out.emplace(std::move(setting), s.value());
+  }
+  return out;
+}
+
 void put_record(const MirrorRecord& in, pb::Record& out) {
   pb::Mirror& m = *out.mutable_mirror();
   m.set_name(in.name);
@@ -588,6 +616,12 @@ void put_record(const MirrorRecord& in, pb::Record& out) {
   m.set_phase(static_cast<uint32_t>(state.phase));
   for (const security::Acl& acl : state.acls) put_record(AclRecord{acl}, *m.add_acls());
   for (const std::string& cluster : state.upstream_clusters) m.add_upstream_clusters(cluster);
+  m.set_copies_settings(state.copies_settings);
+  put_cluster_settings(state.settings, *m.mutable_settings());
+  for (const std::string& cluster : state.upstream_of_settings) m.add_upstream_of_settings(cluster);
+  m.set_transactional_ids(state.transactional_ids);
+  m.set_reversed_ms(state.reversed_ms);
+  put_cluster_settings(state.resynced_settings, *m.mutable_resynced_settings());
 }
 
 Result<Record> get_record(const pb::Mirror& in) {
@@ -604,6 +638,12 @@ Result<Record> get_record(const pb::Mirror& in) {
   state.bytes_per_second = in.bytes_per_second();
   state.upstream_clusters = {in.upstream_clusters().begin(), in.upstream_clusters().end()};
   TRY_ASSIGN(state.phase, phase_from_pb(in.phase()));
+  state.copies_settings = in.copies_settings();
+  state.settings = get_cluster_settings(in.settings());
+  state.upstream_of_settings = {in.upstream_of_settings().begin(), in.upstream_of_settings().end()};
+  state.transactional_ids = in.transactional_ids();
+  state.reversed_ms = in.reversed_ms();
+  state.resynced_settings = get_cluster_settings(in.resynced_settings());
   for (const pb::Record& entry : in.acls()) {
     TRY_ASSIGN(const Record acl, get_record(entry.acl()));
     state.acls.insert(std::get<AclRecord>(acl).acl);

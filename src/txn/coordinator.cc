@@ -26,7 +26,7 @@ ErrorCode Coordinator::check(const Request& request, bool known) const {
     const bool valid = init->timeout_ms > 0 && init->timeout_ms <= settings_.timeout_ms_max;
     return valid ? ErrorCode::none : ErrorCode::invalid_transaction_timeout;
   }
-  if (known) return ErrorCode::none;
+  if (known || std::holds_alternative<Adopt>(request.what)) return ErrorCode::none;
   return std::holds_alternative<Describe>(request.what) ? ErrorCode::transactional_id_not_found
                                                         : ErrorCode::invalid_producer_id_mapping;
 }

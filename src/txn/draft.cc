@@ -24,7 +24,7 @@ std::optional<Response> Draft::answer(const Init& init, ProducerId fresh_id) {
     fence();
     return answer(init, fresh_id);
   }
-  if (known && t_.producer.epoch < kLastEpoch) {
+  if (known && !t_.adopted && t_.producer.epoch < kLastEpoch) {
     ++t_.producer.epoch;
   } else if (fresh_id != kNoProducerId) {
     replace_id(fresh_id);
@@ -40,6 +40,7 @@ std::optional<Response> Draft::answer(const Init& init, ProducerId fresh_id) {
 }
 
 std::optional<Response> Draft::answer(const Add& add, ProducerId) {
+  if (t_.adopted) return Response{ErrorCode::invalid_producer_id_mapping};
   if (t_.prepared() && add.producer == next_producer()) return std::nullopt;
   if (const ErrorCode error = check(add.producer); error != ErrorCode::none) return Response{error};
   const auto more = static_cast<size_t>(std::ranges::count_if(
@@ -97,6 +98,31 @@ std::optional<Response> Draft::answer(const Describe&, ProducerId) const {
   return response;
 }
 
+std::optional<Response> Draft::answer(const Adopt& adopt, ProducerId) {
+  const bool is_finished = adopt.state == State::empty || adopt.state == State::complete_commit ||
+                           adopt.state == State::complete_abort;
+  if (!is_finished || adopt.producer.id.v < 0 || adopt.producer.epoch.v < 0 || adopt.timeout_ms < 0)
+    return Response{ErrorCode::invalid_request};
+  const bool is_same_producer = adopt.producer.id == t_.producer.id;
+  if (t_.adopted) {
+    const bool is_outdated = adopt.producer.epoch < t_.producer.epoch ||
+                             (adopt.producer.epoch == t_.producer.epoch && adopt.state == t_.state);
+    if (is_same_producer && is_outdated) return Response{};
+  } else if (t_.producer.id != kNoProducerId) {
+    const bool is_continued_here = is_same_producer || adopt.producer.id == t_.previous_id;
+    if (is_continued_here || t_.unfinished() || t_.updated_wall_ms >= adopt.replaces_before_ms)
+      return Response{};
+  }
+  // The source does not say which version has ended the transaction. With version2, the retries of both are recognized.
+  t_ = {.producer = adopt.producer,
+        .version2 = adopt.state != State::empty,
+        .timeout_ms = adopt.timeout_ms,
+        .partitions = {},
+        .adopted = true};
+  write(adopt.state);
+  return Response{};
+}
+
 ErrorCode Draft::check(Producer producer) const {
   if (producer == t_.producer && producer.epoch <= kLastEpoch) return ErrorCode::none;
   const bool of_this_id =
@@ -138,6 +164,7 @@ void Draft::complete() {
 void Draft::replace_id(ProducerId fresh_id) {
   t_.previous_id = t_.producer.id;
   t_.producer = {fresh_id, ProducerEpoch(0)};
+  t_.adopted = false;
 }
 
 void Draft::write(State state) {

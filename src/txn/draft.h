@@ -38,6 +38,7 @@ class Draft {
   std::optional<Response> answer(const Verify& verify, ProducerId) const;
   std::optional<Response> answer(const End& end, ProducerId fresh_id);
   std::optional<Response> answer(const Describe&, ProducerId) const;
+  std::optional<Response> answer(const Adopt& adopt, ProducerId);
   std::optional<Response> repeat_end(const End& end, ProducerId fresh_id);
 
   /// Errors: invalid_producer_id_mapping, producer_fenced.

@@ -38,10 +38,20 @@ struct End {
 
 struct Describe {};
 
+/// The state of an id in a mirror's source, whose transaction is finished. Flink repeats its last commit when a job is restored, and
+/// fails if the id is unknown. Nothing changes if a producer of this cluster has the id.
+struct Adopt {
+  Producer producer;
+  State state = State::empty;
+  int32_t timeout_ms = 0;
+  /// For the way back to a cluster: its own id is replaced if it has been unused since this wall time.
+  int64_t replaces_before_ms = 0;
+};
+
 /// A request about one transactional id.
 struct Request {
   std::string id;
-  std::variant<Init, Add, Verify, End, Describe> what;
+  std::variant<Init, Add, Verify, End, Describe, Adopt> what;
   ProducerId fresh_id = kNoProducerId;  // never used before; see Response::needs_fresh_id
 };
 

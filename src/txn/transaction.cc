@@ -46,6 +46,7 @@ Bytes encode_value(const Transaction& t) {
   v.transaction_timeout_ms = t.timeout_ms;
   v.transaction_start_timestamp_ms = t.started_wall_ms;
   v.transaction_last_update_timestamp_ms = t.updated_wall_ms;
+  v.adopted = t.adopted;
   auto& topics = *v.transaction_partitions;
   for (const TopicPartition& p : t.partitions) {
     if (topics.empty() || topics.back().topic != p.topic) topics.emplace_back().topic = p.topic;
@@ -68,6 +69,7 @@ Result<Transaction> decode_value(ByteView value) {
   t.timeout_ms = v.transaction_timeout_ms;
   t.started_wall_ms = v.transaction_start_timestamp_ms;
   t.updated_wall_ms = v.transaction_last_update_timestamp_ms;
+  t.adopted = v.adopted;
   if (!v.transaction_partitions) return t;
   for (const auto& topic : *v.transaction_partitions) {
     for (const int32_t partition : topic.partition_ids)

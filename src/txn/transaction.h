@@ -56,6 +56,9 @@ struct Transaction {
   int64_t started_wall_ms = -1;
   int64_t updated_wall_ms = -1;
   Partitions partitions;
+  /// A mirror has copied this state, and no producer has used the id here. The producer id belongs to the source, which may still
+  /// use it. So only the end of the last transaction can be repeated, and the next producer gets a new id.
+  bool adopted = false;
   /// Not stored. Later epochs of this producer id may have been handed out and forgotten, so all of them count as
   /// used once this transaction is finished. That fences its producers, and the next one gets a new id.
   bool distrusted = false;

@@ -10,6 +10,14 @@
 
 namespace millrace::broker {
 
+/// A mirror's late request must not overwrite the offsets that were copied for a promotion, or committed after it.
+/// `phase_revision` is 0 in the requests of clients.
+inline bool is_late_copy(const meta::Image& image, const std::string& topic, int64_t phase_revision) {
+  if (phase_revision == 0) return false;
+  const meta::MirroredTopic* mirrored = image.mirrored(topic);
+  return mirrored == nullptr || mirrored->phase_revision != phase_revision;
+}
+
 /// A response that gives every partition of `topics` the error `code`.
 template <class Response, class Topics>
 Response commit_refused(const Topics& topics, ErrorCode code) {

@@ -17,11 +17,8 @@ void handle(Call call, wire::OffsetCommitRequest& request) {
     return call.reply(commit_refused<Response>(request.topics, runner.code()));
   auto unknown = take_refused_partitions<Response>(call, request.topics, call.version() >= kTopicIdsFrom);
   if (request.topics.empty()) return call.reply(unknown);
-  // A mirror's late request must not overwrite the offsets that were copied for a promotion, or committed after it.
   const auto is_late = [&](const auto& topic) {
-    if (topic.mirror_phase_revision == 0) return false;
-    const meta::MirroredTopic* mirrored = call.view().image->mirrored(topic.name);
-    return mirrored == nullptr || mirrored->phase_revision != topic.mirror_phase_revision;
+    return is_late_copy(*call.view().image, topic.name, topic.mirror_phase_revision);
   };
   if (std::ranges::any_of(request.topics, is_late))
     return call.reply(

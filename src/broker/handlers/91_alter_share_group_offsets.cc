@@ -1,6 +1,8 @@
 // AlterShareGroupOffsets (91) and DeleteShareGroupOffsets (92), version 0 (KIP-932). The group must have no
 // members. After coordinator_not_available the change may have been made in part; clients repeat the request.
+#include "broker/groups/commit_topics.h"
 #include "broker/handlers/handlers.h"
+#include "broker/request/authorization.h"
 #include "broker/shares/share_work.h"
 #include "wire/messages/alter_share_group_offsets.h"
 #include "wire/messages/delete_share_group_offsets.h"
@@ -10,7 +12,8 @@ namespace {
 
 template <class Response>
 void reply_share_offsets(Call& call, const std::string& id, const Status& status, Response& response) {
-  call.audit("offsets of group " + id, status.code());
+  if (!from_broker(call))
+    call.audit("offsets of group " + id, status.code());  // a mirror sends this all the time
   if (!status) {
     response.responses.clear();
     group::set_error(response, status.error());
@@ -25,6 +28,8 @@ void handle(Call call, wire::AlterShareGroupOffsetsRequest& request) {
   group::ResetShareState reset{request.group_id};
   wire::AlterShareGroupOffsetsResponse response;
   for (const auto& t : request.topics) {
+    if (is_late_copy(image, t.topic_name, t.mirror_phase_revision))
+      return reply_share_offsets(call, request.group_id, ErrorCode::invalid_update_version, response);
     auto& topic = response.responses.emplace_back();
     topic.topic_name = t.topic_name;
     const bool allowed = call.may(Operation::read, Resource::topic(t.topic_name));

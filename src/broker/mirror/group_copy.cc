@@ -1,9 +1,14 @@
 #include "broker/mirror/group_copy.h"
 
 #include "base/strings/text.h"
+#include "broker/groups/coordinators.h"
+#include "broker/mirror/share_positions.h"
 #include "broker/request/broker_requests.h"
 #include "group/partition_for.h"
+#include "meta/config_view.h"
 #include "meta/coordinator_topics.h"
+#include "meta/group_config.h"
+#include "wire/messages/alter_share_group_offsets.h"
 #include "wire/messages/find_coordinator.h"
 #include "wire/messages/list_groups.h"
 #include "wire/messages/offset_commit.h"
@@ -38,6 +43,7 @@ void GroupCopy::run(std::function<void(const Outcome&)> done) {
     return is_promoting(static_cast<meta::MirrorPhase>(topic.second.phase));
   });
   const auto read_group = [this, stable](size_t i, const Next& next) {
+    if (share_groups_.contains(groups_[i])) return read_share_group(groups_[i], next);
     const auto read = [this, &group = groups_[i], next](const Result<Offsets>& offsets) {
       offsets ? copy(group, *offsets, next) : fail("group " + group, offsets.error(), next);
     };
@@ -54,11 +60,8 @@ void GroupCopy::list_groups(int32_t broker, const Next& next) {
       return fail(fmt::format("the groups on the source's broker {}", broker), status.error(), next);
     for (const auto& group : response->groups) {
       if (!wanted_.matches(group.group_id)) continue;
-      if (group.protocol_type == "share") {
-        note(fmt::format("the progress of the share group {} is not copied", bounded_text(group.group_id)));
-      } else {
-        groups_.push_back(group.group_id);
-      }
+      groups_.push_back(group.group_id);
+      if (group.protocol_type == "share") share_groups_.insert(group.group_id);
     }
     next();
   };
@@ -85,6 +88,7 @@ void GroupCopy::copy(const std::string& group, const Offsets& of_source, const N
     }
   }
   if (wanted.empty()) return next();
+  if (share_groups_.contains(group)) return compare_share_group(group, wanted, next);
 
   const auto compare = [this, &group, wanted, next](const Result<wire::FindCoordinatorResponse>& found) {
     const meta::Topic* stored = image().topic(meta::kOffsetsTopic);
@@ -155,6 +159,76 @@ void GroupCopy::commit(const std::string& group, BrokerId coordinator, Offsets w
         : fail("group " + group, Error(code, ""), next);
   };
   requests_of(state_).send(coordinator, kCommitByTopicId, request, kMirrorCallMs, guarded(committed));
+}
+
+void GroupCopy::read_share_group(const std::string& group, const Next& next) {
+  const auto read = [this, &group, next](Result<SharePositions> positions) {
+    if (!positions) return fail("group " + group, positions.error(), next);
+    if (positions->is_denied)
+      note(
+          fmt::format("the share group {} may get the records again that it has acknowledged last, because "
+                      "the mirror's user lacks CLUSTER_ACTION in the source",
+                      bounded_text(group)));
+    start_unread_partitions(group, positions->offsets);
+    copy(group, positions->offsets, next);
+  };
+  read_share_positions(source_, group, guarded(read));
+}
+
+// Kafka stores a start offset only at the first delivery. Without one, the group would skip what is written between the promotion and
+// the first fetch of its members.
+void GroupCopy::start_unread_partitions(const std::string& group, Offsets& of_source) {
+  const meta::ConfigView view(image(), state_.broker.config().node_id, *state_.broker.config().settings);
+  if (meta::share_group_config(view, group).offset_reset.kind != meta::OffsetReset::Kind::latest) return;
+  for (auto& [where, start] : of_source) {
+    const auto topic = topics_.find(where.topic);
+    if (start.offset >= 0 || topic == topics_.end() ||
+        static_cast<meta::MirrorPhase>(topic->second.phase) != meta::MirrorPhase::finishing)
+      continue;
+    start.offset = INT64_MAX;  // copy() limits it to the end
+    unread_.emplace(group, where);
+  }
+}
+
+void GroupCopy::compare_share_group(const std::string& group, const Offsets& wanted, const Next& next) {
+  const Result<BrokerId> coordinator = find_coordinator(state_, CoordinatorType::group, group);
+  if (!coordinator) return fail("group " + group, coordinator.error(), next);
+  const auto read = [this, &group, to = *coordinator, wanted,
+                     next](const Result<wire::DescribeShareGroupOffsetsResponse>& response) {
+    const Result<Offsets> local = start_offsets_in(response);
+    if (!local) return fail("group " + group, local.error(), next);
+    Offsets differing = wanted;
+    std::erase_if(differing, [&](const auto& entry) {
+      const int64_t here = local->contains(entry.first) ? local->at(entry.first).offset : -1;
+      return here == entry.second.offset || (here >= 0 && unread_.contains({group, entry.first}));
+    });
+    differing.empty() ? next() : move_share_group(group, to, differing, next);
+  };
+  requests_of(state_).send(*coordinator, 0, request_for_start_offsets(group), kMirrorCallMs, guarded(read));
+}
+
+// A start offset that is too high holds back a promotion as well: a member that has joined too early begins at the end by default.
+void GroupCopy::move_share_group(const std::string& group, BrokerId coordinator, const Offsets& differing,
+                                 const Next& next) {
+  wire::AlterShareGroupOffsetsRequest request;
+  request.group_id = group;
+  for (const auto& [where, start] : differing) {
+    outcome_.changed[where.topic] = group;
+    if (request.topics.empty() || request.topics.back().topic_name != where.topic)
+      request.topics.push_back({where.topic, {}, topics_.at(where.topic).phase_revision});
+    request.topics.back().partitions.push_back({where.partition, start.offset});
+  }
+  const auto moved = [this, &group, next](const Result<wire::AlterShareGroupOffsetsResponse>& response) {
+    const Status status = status_of_response(response);
+    if (status.code() == ErrorCode::non_empty_group) {
+      note(fmt::format("group {} has members in this cluster, so its offsets are not copied",
+                       bounded_text(group)));
+    } else if (!status && status.code() != ErrorCode::invalid_update_version) {
+      return fail("group " + group, status.error(), next);
+    }
+    next();
+  };
+  requests_of(state_).send(coordinator, 0, request, kMirrorCallMs, guarded(moved));
 }
 
 void GroupCopy::fail(const std::string& subject, const Error& why, const Next& next) {

@@ -1,4 +1,4 @@
-// Copies the committed offsets of the source's groups once. Each offset is limited to the end of the copy, and gets no leader epoch.
+// Copies the committed offsets of the source's groups, and the start offsets of its share groups, once. Each offset is limited to the end of the copy, and gets no leader epoch.
 // A coordinator takes it only while the group has no members here, and only in the phase of the topic in which it was read.
 #pragma once
 
@@ -37,6 +37,11 @@ class GroupCopy : public MirrorPart {
   void copy(const std::string& group, const Offsets& of_source, const Next& next);
   void commit(const std::string& group, BrokerId coordinator, Offsets wanted,
               const wire::OffsetFetchResponse& local, const Next& next);
+  void read_share_group(const std::string& group, const Next& next);
+  void start_unread_partitions(const std::string& group, Offsets& of_source);
+  void compare_share_group(const std::string& group, const Offsets& wanted, const Next& next);
+  void move_share_group(const std::string& group, BrokerId coordinator, const Offsets& differing,
+                        const Next& next);
   void fail(const std::string& subject, const Error& why, const Next& next);
   void note(std::string text);
 
@@ -45,6 +50,9 @@ class GroupCopy : public MirrorPart {
   const Topics topics_;
   const std::set<std::string> to_renew_;
   std::vector<std::string> groups_;
+  std::set<std::string> share_groups_;  // some of groups_
+  std::set<std::pair<std::string, client::TopicPartition>>
+      unread_;  // by share groups: a start offset here stays
   Outcome outcome_;
 };
 

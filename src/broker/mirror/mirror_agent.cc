@@ -11,10 +11,14 @@ using meta::MirrorPhase;
 constexpr int64_t kAgentRoundMs = 5'000;
 constexpr int64_t kAgentHurriedRoundMs = 200;
 constexpr int64_t kSourceQuietMs = 5'000;
-constexpr int64_t kSourceWatchMs = 3'600'000;
 
 MirrorPhase phase_of(const MirroredTopicStatus& topic) {
   return static_cast<MirrorPhase>(topic.phase);
+}
+
+/// Whether records that the source gets would be missed without a word.
+bool is_watched(const meta::MirroredTopic& topic) {
+  return topic.phase == MirrorPhase::promoted && topic.problem.empty();
 }
 
 /// The topic's state, if it is still in the phase of the report.
@@ -37,7 +41,7 @@ void MirrorAgent::tick(const meta::MirrorRef& mirror) {
                        (!topics_.is_complete() && topics_.problems().empty() && problem_.empty());
   if (is_in_round_ || now().mono_ms - round_ended_ms_ < (hurries ? kAgentHurriedRoundMs : kAgentRoundMs))
     return;
-  if (!copies && now().wall_ms > watch_until_ms_) return;
+  if (!copies && !has_watched_topics_) return;
   is_in_round_ = true;
   mirror_ = mirror;
   gather_(guarded([this](const GroupCopy::Topics& reports) {
@@ -50,9 +54,10 @@ void MirrorAgent::tick(const meta::MirrorRef& mirror) {
 void MirrorAgent::follow_view() {
   seen_ = state_.view;
   phases_.clear();
+  has_watched_topics_ = false;
   for (const auto& [name, topic] : topics_of(name_)) {
     phases_.insert(topic->phase);
-    if (is_watched(*topic)) watch_until_ms_ = std::max(watch_until_ms_, topic->followed_ms + kSourceWatchMs);
+    has_watched_topics_ = has_watched_topics_ || is_watched(*topic);
   }
 }
 
@@ -76,18 +81,26 @@ void MirrorAgent::finish_failovers() {
   }));
 }
 
-// A failure holds back a promotion, but not the offsets, which a failover needs.
+// Single topics of a paused mirror can be promoted, too.
+bool MirrorAgent::is_active() const {
+  return copies_records(mirror_->phase) || std::ranges::any_of(phases_, is_promoting);
+}
+
+// A failure of these two holds back a promotion, but not the offsets, which a failover needs.
 void MirrorAgent::copy_acls() {
-  // Single topics of a paused mirror can be promoted, too.
-  const bool is_active = copies_records(mirror_->phase) || std::ranges::any_of(phases_, is_promoting);
-  if (!mirror_->copies_acls || !is_active) {
-    acls_ = {};
-    return copy_groups();
-  }
-  topics_.copy_acls([this](const Status& copied) {
+  const auto then = [this](const Status& copied) {
     acls_ = copied;
+    copy_settings();
+  };
+  mirror_->copies_acls&& is_active() ? topics_.copy_acls(then) : then({});
+}
+
+void MirrorAgent::copy_settings() {
+  const auto then = [this](const Status& copied) {
+    settings_copied_ = copied;
     copy_groups();
-  });
+  };
+  mirror_->copies_settings&& is_active() ? settings_.run(mirror_, topics_.source_mirrors(), then) : then({});
 }
 
 void MirrorAgent::copy_groups() {
@@ -102,7 +115,7 @@ void MirrorAgent::copy_groups() {
   if (!wanted) return end_round(wanted.error());
   if (usable.empty()) {
     copied_.problem.clear();
-    return read_ends();
+    return copy_transactions();
   }
   const std::set<std::string> to_renew = topics_to_renew(usable);
   groups_ = std::make_unique<GroupCopy>(state_, source_.client(), *wanted, std::move(usable), to_renew);
@@ -110,6 +123,44 @@ void MirrorAgent::copy_groups() {
     copied_ = outcome;
     if (outcome.problem.empty()) {
       for (const std::string& name : to_renew) renewed_ms_[name] = now().mono_ms;
+    }
+    copy_transactions();
+  });
+}
+
+// Only when all records are here, and then in each round until it has succeeded.
+void MirrorAgent::copy_transactions() {
+  std::set<std::string> promoting;
+  bool is_due = !transactions_copied_;
+  for (const auto& [name, report] : reports_) {
+    if (is_promoting(phase_of(report))) promoting.insert(name);
+    is_due = is_due || phase_of(report) == MirrorPhase::finishing;
+  }
+  transactions_.reset();
+  if (!is_due || promoting.empty() || mirror_->transactional_ids.empty()) {
+    transactions_copied_ = {};
+    return find_deleted_topics();
+  }
+  transactions_ = std::make_unique<TransactionCopy>(state_, source_.client(), mirror_, std::move(promoting));
+  transactions_->run([this](const Status& copied) {
+    transactions_copied_ = copied;
+    find_deleted_topics();
+  });
+}
+
+// The list of all topics also lacks those that the user may not see. Only a request by name tells them apart.
+void MirrorAgent::find_deleted_topics() {
+  deleted_.clear();
+  std::vector<std::string> missing;
+  for (const auto& [name, report] : reports_) {
+    if (is_promoting(phase_of(report)) && !topics_.topics().contains(name)) missing.push_back(name);
+  }
+  if (missing.empty()) return read_ends();
+  source_.refresh(*mirror_, missing, [this, missing](const Status& refreshed) {
+    if (!refreshed) return end_round(refreshed);
+    for (const std::string& name : missing) {
+      if (source_.client().view().topic_error(name) == ErrorCode::unknown_topic_or_partition)
+        deleted_.insert(name);
     }
     read_ends();
   });
@@ -129,11 +180,6 @@ std::set<std::string> MirrorAgent::topics_to_renew(const GroupCopy::Topics& topi
       names.insert(name);
   }
   return names;
-}
-
-bool MirrorAgent::is_watched(const meta::MirroredTopic& topic) const {
-  return topic.phase == MirrorPhase::promoted && topic.problem.empty() &&
-         now().wall_ms - topic.followed_ms < kSourceWatchMs;
 }
 
 void MirrorAgent::read_ends() {
@@ -156,6 +202,11 @@ void MirrorAgent::read_ends() {
 }
 
 std::string MirrorAgent::obstacle(const MirroredTopicStatus& topic, const Ends& ends) const {
+  if (deleted_.contains(topic.name)) return "";
+  if (!topics_.topics().contains(topic.name))
+    return "the source does not let the mirror's user see it. If it was deleted there, `millrace mirror "
+           "failover "
+           "--topics` keeps the copy as it is";
   if (!topic.problem.empty()) return topic.problem;
   const std::optional<meta::MirroredTopic> state = reported_state(image(), topic);
   if (!state || state->awaits_comparison() || !topics_.is_complete(topic.name))
@@ -174,7 +225,7 @@ std::string MirrorAgent::obstacle(const MirroredTopicStatus& topic, const Ends& 
   if (ends.contains({topic.name, static_cast<int32_t>(topic.partitions.size())}))
     return "it has new partitions";
   if (const auto group = copied_.changed.find(topic.name); group != copied_.changed.end())
-    return fmt::format("group {} has newer offsets in the source; stop its consumers in both clusters",
+    return fmt::format("group {} has other offsets in the source; stop its consumers in both clusters",
                        bounded_text(group->second));
   return copied_.problem;
 }
@@ -183,7 +234,9 @@ std::string MirrorAgent::obstacle(const MirroredTopicStatus& topic, const Ends& 
 void MirrorAgent::plan_promotion(const Ends& ends, control::ChangeMirror& request) {
   const bool is_for_all = mirror_->phase == MirrorPhase::draining;
   obstacle_ = is_for_all && !topics_.is_complete() ? "not all topics of the source are mirrored yet" : "";
-  if (!acls_) obstacle_ = acls_.error().message;
+  for (const Status* copied : {&transactions_copied_, &settings_copied_, &acls_}) {
+    if (!*copied) obstacle_ = copied->error().message;
+  }
   std::map<std::string, std::vector<int64_t>> local_ends;
   for (const auto& [name, topic] : topics_of(name_)) {
     if (is_for_all && !is_promoting(topic->phase) && !has_ended(topic->phase))
@@ -213,6 +266,8 @@ void MirrorAgent::plan_promotion(const Ends& ends, control::ChangeMirror& reques
     if (next.phase == MirrorPhase::promoted) {
       next.ends = own;
       next.followed_ms = now().wall_ms;
+      // The copy of a deleted topic may end within a transaction.
+      if (deleted_.contains(name)) next.phase = MirrorPhase::sealing;
     }
     if (next.phase != state->phase) request.topics.push_back({name, std::move(next)});
   }
@@ -245,14 +300,17 @@ void MirrorAgent::end_round(const Status& outcome) {
   const auto lasts = [](const Status& status) {
     return !status && status.code() != ErrorCode::invalid_update_version;
   };
-  problem_ = lasts(outcome) ? text_of_error(outcome.error())
-             : lasts(acls_) ? acls_.error().message
-                            : copied_.problem;
+  problem_ = lasts(outcome)            ? text_of_error(outcome.error())
+             : lasts(acls_)            ? acls_.error().message
+             : lasts(settings_copied_) ? settings_copied_.error().message
+                                       : copied_.problem;
 }
 
 void MirrorAgent::report(MirrorStatus& out) const {
   out.notes = copied_.notes;
-  if (mirror_ && mirror_->copies_acls && !state_.broker.config().authorizer.enabled)
+  if (mirror_ && mirror_->copies_settings)
+    out.notes.insert(out.notes.end(), settings_.notes().begin(), settings_.notes().end());
+  if (mirror_ && mirror_->copies_acls && !mirror_->acls.empty() && !state_.broker.config().authorizer.enabled)
     out.notes.insert(
         out.notes.begin(),
         "this cluster does not enforce the copied ACLs, because authorizer.class.name is not set");

@@ -1,9 +1,9 @@
 #include "broker/mirror/mirror_command.h"
 
 #include "client/addresses.h"
-#include "client/offsets.h"
+#include "client/admin/mirrors.h"
 #include "group/consumer/regex.h"
-#include "wire/messages/fetch.h"
+#include "meta/mirrored_settings.h"
 
 namespace millrace::broker {
 namespace {
@@ -44,9 +44,8 @@ meta::MirrorPhase phase_after(MirrorAction action) {
 void MirrorCommand::run(const Done& done) {
   const Result<control::ChangeMirror> planned = plan();
   if (!planned) return done(planned.error());
-  const bool sets_source =
-      creates() || (action() == MirrorAction::alter &&
-                    (request_.copies_acls || !(request_.source + request_.secrets).empty()));
+  const bool sets_source = creates() || (action() == MirrorAction::alter &&
+                                         (asks_to_copy() || !(request_.source + request_.secrets).empty()));
   sets_source ? try_source(*planned, done) : submit(*planned, done);
 }
 
@@ -54,17 +53,25 @@ Result<control::ChangeMirror> MirrorCommand::plan() const {
   TRY(meta::check_format_level(image().format_level(), meta::MirrorRecord::kLevel));
   if (request_.name.empty() || !is_plain_name(request_.name) || !is_plain_name(request_.secrets))
     return wrong_command("The names of mirrors and of secrets consist of letters, digits, '-' and '_'.");
-  const meta::MirrorRef* known = image().mirrors().find(request_.name);
+  if (request_.copies_settings || !request_.transactional_ids.empty())
+    TRY(meta::check_format_level(image().format_level(), meta::kFormatTimelines));
+  const meta::MirrorRef* known =
+      action() == MirrorAction::try_create ? nullptr : image().mirrors().find(request_.name);
   if (creates() && known != nullptr)
     return wrong_command(fmt::format("Mirror '{}' already exists in this cluster.", request_.name));
   if (!creates() && known == nullptr)
     return Error(ErrorCode::resource_not_found, fmt::format("There is no mirror '{}'.", request_.name));
   if (action() == MirrorAction::remove) return control::ChangeMirror{.mirror = {{request_.name}}};
   if (!creates() && action() != MirrorAction::alter) return plan_phases(**known);
-  if (known != nullptr && request_.copies_acls && has_ended((*known)->phase))
+  if (known != nullptr && asks_to_copy() && has_ended((*known)->phase))
     return wrong_command(
         fmt::format("The mirror copies nothing any more: it is {}.", name_of((*known)->phase)));
-  const meta::Mirror fresh{.topics = ".*", .groups = ".*", .follows_start = !request_.keeps_deleted};
+  const meta::Mirror fresh{.topics = ".*",
+                           .groups = ".*",
+                           .copies_acls = true,
+                           .follows_start = !request_.keeps_deleted,
+                           .copies_settings = is_format_new(),
+                           .transactional_ids = is_format_new() ? ".*" : ""};
   TRY_ASSIGN(meta::Mirror mirror, with_settings(known == nullptr ? fresh : **known));
   return control::ChangeMirror{.mirror = {{request_.name, std::move(mirror)}}};
 }
@@ -74,12 +81,16 @@ Result<meta::Mirror> MirrorCommand::with_settings(meta::Mirror mirror) const {
   if (!request_.secrets.empty()) mirror.secrets = request_.secrets;
   if (!request_.topics.empty()) mirror.topics = request_.topics;
   if (!request_.groups.empty()) mirror.groups = request_.groups;
+  if (!request_.transactional_ids.empty()) mirror.transactional_ids = request_.transactional_ids;
   mirror.copies_acls = (mirror.copies_acls || request_.copies_acls) && !request_.leaves_out_acls;
+  mirror.copies_settings =
+      (mirror.copies_settings || request_.copies_settings) && !request_.leaves_out_settings;
   if (request_.bytes_per_second >= 0) mirror.bytes_per_second = request_.bytes_per_second;
   if (const auto parsed = client::parse_bootstrap(mirror.bootstrap); !parsed)
     return wrong_command(parsed.error().message);
   TRY(group::Regex::compile(mirror.topics));
   TRY(group::Regex::compile(mirror.groups));
+  TRY(group::Regex::compile(mirror.transactional_ids));
   return mirror;
 }
 
@@ -132,25 +143,18 @@ Result<control::ChangeMirror> MirrorCommand::plan_phases(meta::Mirror mirror) co
 
 void MirrorCommand::try_source(const control::ChangeMirror& planned, const Done& done) {
   const auto fail = [done](const Error& why) { done(unusable_source(why)); };
-  const auto reached = [this, planned, done, fail](const Result<client::Link>& link) {
-    if (!link) return fail(link.error());
-    // By name, the records of a recreated topic would arrive without any sign.
-    if (!(*link)->ranges().choose(wire::ApiKey::fetch, client::kLastFetchByName + 1,
-                                  wire::FetchRequest::kMaxVersion, ""))
-      return fail(wrong_command("it cannot fetch by topic id, which needs Kafka 3.1 or later"));
+  const auto reached = [this, planned, done, fail](const Status& usable) {
+    if (!usable) return fail(usable.error());
     control::ChangeMirror request = planned;
     request.mirror->state->source_cluster = source_.client().view().cluster_id();
     if (request.mirror->state->source_cluster == state_.broker.cluster_id())
       return fail(wrong_command("it has the id of this cluster"));
-    action() == MirrorAction::reverse || request_.copies_acls ? ask_for_mirrors(request, done)
-                                                              : submit(std::move(request), done);
+    creates() || asks_to_copy() ? ask_for_mirrors(request, done) : submit(std::move(request), done);
   };
-  source_.refresh(*planned.mirror->state, std::vector<std::string>(),
-                  [this, reached, fail](const Status& refreshed) {
-                    refreshed ? source_.client().reach(client::Target::any(),
-                                                       source_.client().deadline_after(0), guarded(reached))
-                              : fail(refreshed.error());
-                  });
+  source_.refresh(
+      *planned.mirror->state, std::vector<std::string>(), [this, reached, fail](const Status& refreshed) {
+        refreshed ? client::check_mirror_source(source_.client(), guarded(reached)) : fail(refreshed.error());
+      });
 }
 
 void MirrorCommand::ask_for_mirrors(const control::ChangeMirror& planned, const Done& done) {
@@ -159,17 +163,34 @@ void MirrorCommand::ask_for_mirrors(const control::ChangeMirror& planned, const 
       return action() == MirrorAction::reverse ? done(wrong_command("The source is not a Millrace cluster."))
                                                : submit(planned, done);
     }
+    // Such a user can copy topics, and the status says what it cannot copy.
+    if (of_source.code() == ErrorCode::cluster_authorization_failed && action() != MirrorAction::reverse &&
+        !asks_to_copy())
+      return submit(planned, done);
     if (!of_source) return done(unusable_source(of_source.error()));
     control::ChangeMirror checked = planned;
-    if (request_.copies_acls) {
-      const auto upstream = of_source->upstream_of_acls(state_.broker.cluster_id());
-      if (!upstream) return done(unusable_source(upstream.error()));
-      checked.mirror->state->upstream_clusters = *upstream;
-    }
+    if (const Status avoided = avoid_circles(*checked.mirror->state, *of_source); !avoided)
+      return done(unusable_source(avoided.error()));
     if (action() != MirrorAction::reverse) return submit(checked, done);
     Result<control::ChangeMirror> request = plan_reversal(checked, *of_source);
     request ? submit(std::move(*request), done) : done(wrong_command(request.error().message));
   });
+}
+
+// What already flows from this cluster to the source is left out, or rejected if the command has asked for it.
+Status MirrorCommand::avoid_circles(meta::Mirror& mirror, const SourceMirrors& of_source) const {
+  const auto decide = [this](const Result<SourceMirrors::Clusters>& found, bool is_asked, bool& copies,
+                             SourceMirrors::Clusters& upstream) -> Status {
+    if (is_asked) TRY(found);
+    if (creates() && !found) copies = false;
+    if (copies && found) upstream = *found;
+    return {};
+  };
+  const std::string& own = state_.broker.cluster_id();
+  TRY(decide(of_source.upstream_of_acls(own), request_.copies_acls, mirror.copies_acls,
+             mirror.upstream_clusters));
+  return decide(of_source.upstream_of_settings(own), request_.copies_settings, mirror.copies_settings,
+                mirror.upstream_of_settings);
 }
 
 // The ids show that the source's topics are the copies of these very topics. The leaders then find out whether the logs still agree.
@@ -185,9 +206,24 @@ Result<control::ChangeMirror> MirrorCommand::plan_reversal(control::ChangeMirror
   mirror.topics = theirs.topics;
   mirror.groups = theirs.groups;
   // The source has got all ACLs of this cluster, so one that it lacks now has been revoked. That also holds after a later `alter --acls`.
-  if (theirs.copies_acls && image().acls().size() <= control::ChangeMirror::kAclsMax)
+  if (theirs.copies_acls && image().acls().size() <= meta::Mirror::kAclsMax)
     image().acls().for_each([&](const security::Acl& acl) { mirror.acls.insert(acl); });
+  if (is_format_new()) {
+    mirror.reversed_ms = now().wall_ms;
+    if (!theirs.transactional_ids.empty()) mirror.transactional_ids = theirs.transactional_ids;
+  }
   TRY_ASSIGN(mirror, with_settings(mirror));
+  // The same holds for settings, as far as both filters include their groups.
+  if (theirs.copies_settings && is_format_new()) {
+    TRY_ASSIGN(const group::Regex their_groups, group::Regex::compile(theirs.groups));
+    TRY_ASSIGN(const group::Regex own_groups, group::Regex::compile(mirror.groups));
+    mirror.settings = meta::copyable_settings(image());
+    std::erase_if(mirror.settings, [&](const auto& entry) {
+      const ClusterSetting& setting = entry.first;
+      return setting.owner == ClusterSetting::Owner::group &&
+             !(their_groups.matches(setting.name) && own_groups.matches(setting.name));
+    });
+  }
   TRY_ASSIGN(const group::Regex wanted, group::Regex::compile(mirror.topics));
   for (const auto& [name, topic] : of_source.topics) {
     const meta::Topic* local = image().topic(topic.source_id);
@@ -215,6 +251,7 @@ Result<control::ChangeMirror> MirrorCommand::plan_reversal(control::ChangeMirror
 void MirrorCommand::submit(control::ChangeMirror planned, const Done& done) {
   constexpr int kCommandAttempts = 20;
   constexpr int64_t kCommandRetryMs = 50;
+  if (action() == MirrorAction::try_create) return done({});
   change(std::move(planned), [this, done](const Status& changed) {
     // The agent may have added a topic just before the phase of the whole mirror changed. After that it cannot.
     const bool looks_again = changed && action() >= MirrorAction::pause && action() < MirrorAction::resync &&

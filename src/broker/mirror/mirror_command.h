@@ -16,12 +16,18 @@ class MirrorCommand : public MirrorPart {
 
  private:
   MirrorAction action() const { return static_cast<MirrorAction>(request_.action); }
-  bool creates() const { return action() == MirrorAction::create || action() == MirrorAction::reverse; }
+  bool creates() const {
+    return action() == MirrorAction::create || action() == MirrorAction::try_create ||
+           action() == MirrorAction::reverse;
+  }
+  bool asks_to_copy() const { return request_.copies_acls || request_.copies_settings; }
+  bool is_format_new() const { return image().format_level() >= meta::kFormatTimelines; }
   Result<control::ChangeMirror> plan() const;
   Result<meta::Mirror> with_settings(meta::Mirror mirror) const;
   Result<control::ChangeMirror> plan_phases(meta::Mirror mirror) const;
   void try_source(const control::ChangeMirror& planned, const Done& done);
   void ask_for_mirrors(const control::ChangeMirror& planned, const Done& done);
+  Status avoid_circles(meta::Mirror& mirror, const SourceMirrors& of_source) const;
   Result<control::ChangeMirror> plan_reversal(control::ChangeMirror planned,
                                               const SourceMirrors& of_source) const;
   void submit(control::ChangeMirror planned, const Done& done);

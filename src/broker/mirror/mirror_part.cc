@@ -24,6 +24,26 @@ Result<SourceMirrors> mirrors_in(const Result<wire::MirrorResponse>& response, s
   return of_source;
 }
 
+Result<SourceMirrors::Clusters> upstream_of(const SourceMirrors& source, const std::string& own_cluster,
+                                            bool meta::Mirror::* copies,
+                                            SourceMirrors::Clusters meta::Mirror::* upstream,
+                                            std::string_view what) {
+  SourceMirrors::Clusters clusters{source.source_cluster};
+  for (const auto& [name, mirror] : source.mirrors) {
+    if (!(mirror.*copies) || has_ended(mirror.phase)) continue;
+    clusters.insert(mirror.source_cluster);
+    clusters.insert((mirror.*upstream).begin(), (mirror.*upstream).end());
+    if (clusters.contains(own_cluster))
+      return Error(
+          ErrorCode::invalid_request,
+          fmt::format("the source's mirror '{0}' still copies the {1} of this cluster, so one that is "
+                      "removed could come back. Promote that mirror, or run `millrace mirror "
+                      "alter {0} --no-{2}` with -b for the source",
+                      bounded_text(name), what, lower_case(what)));
+  }
+  return clusters;
+}
+
 }  // namespace
 
 std::string text_of_error(const Error& error) {
@@ -79,19 +99,13 @@ SourceMirrors::Clusters SourceMirrors::upstream_of_topic(const std::string& name
 }
 
 Result<SourceMirrors::Clusters> SourceMirrors::upstream_of_acls(const std::string& own_cluster) const {
-  Clusters clusters{source_cluster};
-  for (const auto& [name, mirror] : mirrors) {
-    if (!mirror.copies_acls || has_ended(mirror.phase)) continue;
-    clusters.insert(mirror.source_cluster);
-    clusters.insert(mirror.upstream_clusters.begin(), mirror.upstream_clusters.end());
-    if (clusters.contains(own_cluster))
-      return Error(ErrorCode::invalid_request,
-                   fmt::format("the source's mirror '{0}' still copies the ACLs of this cluster, so a "
-                               "revoked ACL could come back. Promote that mirror, or run `millrace mirror "
-                               "alter {0} --no-acls` with -b for the source",
-                               bounded_text(name)));
-  }
-  return clusters;
+  return upstream_of(*this, own_cluster, &meta::Mirror::copies_acls, &meta::Mirror::upstream_clusters,
+                     "ACLs");
+}
+
+Result<SourceMirrors::Clusters> SourceMirrors::upstream_of_settings(const std::string& own_cluster) const {
+  return upstream_of(*this, own_cluster, &meta::Mirror::copies_settings, &meta::Mirror::upstream_of_settings,
+                     "settings");
 }
 
 void MirrorSource::read_mirrors(std::function<void(const Result<SourceMirrors>&)> done) {

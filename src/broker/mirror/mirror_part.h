@@ -70,6 +70,8 @@ struct SourceMirrors {
   Clusters upstream_of_topic(const std::string& name) const;
   /// The source, and the clusters whose ACLs it is copying. Fails if `own_cluster` is one of them.
   Result<Clusters> upstream_of_acls(const std::string& own_cluster) const;
+  /// The same for quotas and other settings.
+  Result<Clusters> upstream_of_settings(const std::string& own_cluster) const;
 };
 
 /// A client that rejects the brokers of any other cluster than the mirror's source.

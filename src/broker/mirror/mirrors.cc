@@ -143,14 +143,36 @@ void Mirrors::serve(const wire::MirrorRequest& request, const Reply& reply) {
   if (commands_.size() == kMirrorCommandsMax)
     return reply(mirror_response_of(
         Error(ErrorCode::policy_violation, "This broker works on too many commands for mirrors at once.")));
-  const auto command =
-      commands_.insert(commands_.end(), {std::make_unique<MirrorCommand>(state_, request), reply});
-  command->work->run([this, command](const Status& outcome) {
-    loop().post(guarded([this, command, outcome] {
-      if (is_closed_) return;
-      command->reply(mirror_response_of(outcome));
-      commands_.erase(command);
-    }));
+  if (action == MirrorAction::read_source) return read_source(request, reply);
+  const auto command = std::make_shared<MirrorCommand>(state_, request);
+  command->run([finish = begin_command(command, reply)](const Status& outcome) {
+    finish(mirror_response_of(outcome));
+  });
+}
+
+Mirrors::Reply Mirrors::begin_command(std::shared_ptr<MirrorPart> work, const Reply& reply) {
+  const auto command = commands_.insert(commands_.end(), {std::move(work), reply});
+  return [this, command](wire::MirrorResponse response) {
+    loop().post(
+        guarded([this, command, answer = std::make_shared<wire::MirrorResponse>(std::move(response))] {
+          if (is_closed_) return;
+          command->reply(std::move(*answer));
+          commands_.erase(command);
+        }));
+  };
+}
+
+void Mirrors::read_source(const wire::MirrorRequest& request, const Reply& reply) {
+  const auto running = running_.find(request.name);
+  const meta::MirrorRef began_with = running == running_.end() ? nullptr : running->second.began_with;
+  std::shared_ptr<SourceRead> read = began_with ? std::move(running->second.idle_read) : nullptr;
+  if (!read) read = std::make_shared<SourceRead>(state_);
+  read->run(request, [this, name = request.name, began_with, used = std::weak_ptr(read),
+                      finish = begin_command(read, reply)](Result<wire::MirrorResponse> response) {
+    const auto same = running_.find(name);
+    if (response && same != running_.end() && same->second.began_with == began_with)
+      same->second.idle_read = used.lock();
+    finish(response ? std::move(*response) : mirror_response_of(response.error()));
   });
 }
 
@@ -181,21 +203,28 @@ wire::MirrorResponse Mirrors::report(const std::string& name, const std::string&
   return response;
 }
 
-// ACLs and the topics' settings that the comparison does not need are left out, because reading them needs other permissions.
+// ACLs, quotas and the settings that the comparison does not need are left out, because reading them needs other permissions.
 wire::MirrorResponse Mirrors::describe() const {
   std::vector<meta::Record> records;
   image().mirrors().for_each([&](const std::string& name, const meta::MirrorRef& mirror) {
+    // The way back removes what an ended mirror has copied and this cluster no longer has. An attempt does not count.
+    const bool runs = !has_ended(mirror->phase);
+    const bool copies_acls = mirror->copies_acls && (runs || !mirror->acls.empty());
+    const bool copies_settings = mirror->copies_settings && (runs || !mirror->settings.empty());
     records.emplace_back(
         meta::MirrorRecord{name, meta::Mirror{.bootstrap = mirror->bootstrap,
                                               .secrets = mirror->secrets,
                                               .source_cluster = mirror->source_cluster,
                                               .topics = mirror->topics,
                                               .groups = mirror->groups,
-                                              .copies_acls = mirror->copies_acls,
+                                              .copies_acls = copies_acls,
                                               .follows_start = mirror->follows_start,
                                               .bytes_per_second = mirror->bytes_per_second,
                                               .phase = mirror->phase,
-                                              .upstream_clusters = mirror->upstream_clusters}});
+                                              .upstream_clusters = mirror->upstream_clusters,
+                                              .copies_settings = copies_settings,
+                                              .upstream_of_settings = mirror->upstream_of_settings,
+                                              .transactional_ids = mirror->transactional_ids}});
     for (const auto& [topic_name, topic] : topics_of(name)) {
       if (image().topic(topic->id) == nullptr) continue;
       meta::MirroredTopic state = *topic;

@@ -6,6 +6,7 @@
 #include "broker/mirror/mirror_agent.h"
 #include "broker/mirror/mirror_command.h"
 #include "broker/mirror/record_copy.h"
+#include "broker/mirror/source_read.h"
 
 namespace millrace::broker {
 
@@ -31,16 +32,20 @@ class Mirrors : public MirrorPart {
     meta::MirrorRef began_with;
     int64_t began_ms = 0;
     std::unique_ptr<RecordCopy> records;
-    std::unique_ptr<MirrorAgent> agent;  // on one broker
+    std::unique_ptr<MirrorAgent> agent;       // on one broker
+    std::shared_ptr<SourceRead> idle_read{};  // keeps its connections for the next request
   };
   struct Command {
-    std::unique_ptr<MirrorCommand> work;
+    std::shared_ptr<MirrorPart> work;
     Reply reply;
   };
 
   void tick();
   void run(const std::string& name, const meta::MirrorRef& mirror);
   std::vector<BrokerId> live_brokers() const;
+  void read_source(const wire::MirrorRequest& request, const Reply& reply);
+  /// Keeps `work` until the returned function has been called with the response.
+  Reply begin_command(std::shared_ptr<MirrorPart> work, const Reply& reply);
   /// Empty texts choose all mirrors and topics.
   wire::MirrorResponse report(const std::string& name, const std::string& topics = "") const;
   wire::MirrorResponse describe() const;

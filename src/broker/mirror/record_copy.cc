@@ -296,6 +296,9 @@ void RecordCopy::attach(Copy& copy) {
     std::string problem = copy.problem;
     if (topic != nullptr) problem = "it has no leader in the source";
     if (code != ErrorCode::none) problem = fmt::format("the source answers {}", error_name(code));
+    if (code == ErrorCode::unknown_topic_or_partition)
+      problem =
+          "the topic was deleted in the source. A promotion keeps the copy as it is, unless you delete it";
     return wait(copy, 1, source_problem_.empty() ? problem : source_problem_);
   }
   if (copy.position.next == Offset(0) && copy.topic->initial_end(copy.key.partition) == kNoOffset)

@@ -324,17 +324,21 @@ void TopicCopy::track_tombstones(const std::string& name, const meta::MirroredTo
 void TopicCopy::copy_acls(const Done& done) {
   const auto finish = [done](const Status& copied) {
     done(copied ? copied
-                : Error(copied.code(), "the ACLs cannot be copied: " + text_of_error(copied.error())));
+                : Error(copied.code(),
+                        fmt::format("the ACLs cannot be copied (`millrace mirror alter --no-acls` leaves "
+                                    "them out): {}",
+                                    text_of_error(copied.error()))));
   };
   const auto upstream = source_mirrors_.upstream_of_acls(state_.broker.cluster_id());
   if (!upstream) return finish(upstream.error());
   const auto described = [this, finish,
                           clusters = *upstream](const Result<wire::DescribeAclsResponse>& response) {
     const Result<std::set<security::Acl>> acls = response ? client::acls_in(*response) : response.error();
-    if (!acls && acls.code() != ErrorCode::security_disabled) return finish(acls.error());
-    if (acls && acls->size() > control::ChangeMirror::kAclsMax)
-      return finish(Error(ErrorCode::policy_violation,
-                          fmt::format("there are more than {}", control::ChangeMirror::kAclsMax)));
+    if (!acls && acls.code() != ErrorCode::security_disabled && acls.code() != ErrorCode::unsupported_version)
+      return finish(acls.error());
+    if (acls && acls->size() > meta::Mirror::kAclsMax)
+      return finish(
+          Error(ErrorCode::policy_violation, fmt::format("there are more than {}", meta::Mirror::kAclsMax)));
     const auto is_here = [this](const security::Acl& acl) { return image().acls().contains(acl); };
     const bool differ =
         acls && !(std::ranges::includes(*acls, mirror_->acls) && std::ranges::all_of(*acls, is_here));

@@ -23,6 +23,8 @@ class TopicCopy : public MirrorPart {
   const std::map<std::string, std::string>& problems() const { return problems_; }
   /// The topics of the source in the last pass that the mirror wants or has.
   const std::map<std::string, client::TopicInfo>& topics() const { return topics_; }
+  /// As of the last pass.
+  const SourceMirrors& source_mirrors() const { return source_mirrors_; }
 
  private:
   void read_mirrors(const Done& done);

@@ -13,20 +13,23 @@ struct MirrorVerb {
   wire::MirrorRequest request{};
   bool yes = false;
   bool no_wait = false;
+  bool no_verify = false;
 };
-/// These two connect to the source themselves.
 struct MirrorCheck {
   ConnectionOptions source;
-  std::string topics = ".*";
+  wire::MirrorRequest request;  ///< of the `create` that is to follow
   int64_t bytes_per_second = 100'000'000;
 };
 struct MirrorVerify {
-  ConnectionOptions source;
+  ConnectionOptions source;  ///< if it is empty, the brokers read the source
   wire::MirrorRequest request;
 };
 
 /// Reads the id of the source cluster. Its errors name the options for the source, and not those for this cluster.
 Result<std::string> source_cluster_id(client::Session& source);
+
+/// Compares the topics of `mirror` that are not writable yet with the source, and fails at the first difference.
+Status compare_for_promotion(client::Session& session, const wire::MirrorResponse::MirrorStatus& mirror);
 
 Result<ExitCode> execute(const MirrorVerb& options, const CommandContext& context);
 Status execute(const MirrorCheck& options, const CommandContext& context);

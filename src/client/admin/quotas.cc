@@ -1,7 +1,6 @@
 #include "client/admin/quotas.h"
 
 #include "wire/messages/alter_client_quotas.h"
-#include "wire/messages/describe_client_quotas.h"
 
 namespace millrace::client {
 
@@ -16,6 +15,10 @@ Result<std::vector<QuotaSetting>> describe_quotas(Session& session, const securi
     component.match = name;
   }
   TRY_ASSIGN(const auto response, session.call(Target::any(), std::move(request)));
+  return quotas_in(response);
+}
+
+Result<std::vector<QuotaSetting>> quotas_in(const wire::DescribeClientQuotasResponse& response) {
   TRY(status_of_result(response));
   std::vector<QuotaSetting> out;
   if (!response.entries) return out;

@@ -48,6 +48,12 @@ Result<int64_t> log_offset(Session& session, const TopicPartition& where, int64_
 }
 
 Result<Bytes> batch_at(Session& session, const TopicPartition& where, int64_t offset, int32_t bytes_max) {
+  return session.wait<Bytes>(
+      [&](Done<Bytes> done) { batch_at(session.client(), where, offset, bytes_max, std::move(done)); });
+}
+
+void batch_at(Client& client, const TopicPartition& where, int64_t offset, int32_t bytes_max,
+              Done<Bytes> done) {
   wire::FetchRequest request;
   request.topics.emplace_back().topic = where.topic;
   auto& asked = request.topics[0].partitions.emplace_back();
@@ -56,7 +62,6 @@ Result<Bytes> batch_at(Session& session, const TopicPartition& where, int64_t of
   request.max_bytes = asked.partition_max_bytes =
       bytes_max;  // the first batch comes whole in any case (KIP-74)
   CallOptions options;
-  options.timeout_ms = session.timeout_ms();
   options.version_max = kLastFetchByName;
   const auto error_of = [offset](const wire::FetchResponse& r) {
     if (r.error_code != 0) return error_from_wire(r.error_code);
@@ -67,16 +72,14 @@ Result<Bytes> batch_at(Session& session, const TopicPartition& where, int64_t of
       return ErrorCode::request_timed_out;
     return error_from_wire(p.error_code);
   };
-  return session.wait<Bytes>([&](Done<Bytes> done) {
-    session.client().call<wire::FetchRequest>(
-        Target::leader(where.topic, where.partition), std::move(request), options, error_of,
-        [error_of, where, done = std::move(done)](Result<wire::FetchResponse> response) {
-          if (!response.ok()) return done(std::move(response).error());
-          if (const ErrorCode code = error_of(*response); code != ErrorCode::none)
-            return done(Error(code, "cannot read " + to_string(where)));
-          done(to_bytes(response->responses[0].partitions[0].records.view));
-        });
-  });
+  client.call<wire::FetchRequest>(
+      Target::leader(where.topic, where.partition), std::move(request), options, error_of,
+      [error_of, where, done = std::move(done)](Result<wire::FetchResponse> response) {
+        if (!response.ok()) return done(std::move(response).error());
+        if (const ErrorCode code = error_of(*response); code != ErrorCode::none)
+          return done(Error(code, "cannot read " + to_string(where)));
+        done(to_bytes(response->responses[0].partitions[0].records.view));
+      });
 }
 
 Result<int64_t> delete_records(Session& session, const TopicPartition& where, int64_t offset) {

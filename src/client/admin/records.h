@@ -18,6 +18,9 @@ Result<int64_t> log_offset(Session& session, const TopicPartition& where, int64_
 /// batch, or belong to an aborted transaction. Empty at the high watermark. Errors: offset_out_of_range, and the
 /// leader's other codes. Further batches follow as far as `bytes_max` allows; the last of them may be incomplete.
 Result<Bytes> batch_at(Session& session, const TopicPartition& where, int64_t offset, int32_t bytes_max = 1);
+/// The same for callers that cannot block.
+void batch_at(Client& client, const TopicPartition& where, int64_t offset, int32_t bytes_max,
+              Done<Bytes> done);
 
 /// Deletes the records before `offset`, or all with kLatest (KIP-107). Returns the new log start offset. Errors:
 /// offset_out_of_range, and the leader's other codes.

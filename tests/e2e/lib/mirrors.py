@@ -3,7 +3,8 @@
 import json
 import subprocess
 
-from lib.harness import BINARY, OWN_ENVIRONMENT, assert_becomes, poll_until
+from lib.harness import BINARY, OWN_ENVIRONMENT, Broker, assert_becomes, poll_until
+from lib.protocol.messages import ask, found
 
 ONE_PARTITION_EACH = [
     "offsets.topic.num.partitions=1",
@@ -16,6 +17,20 @@ def millrace(*words):
     return subprocess.run(
         [BINARY, *map(str, words)], capture_output=True, text=True, stdin=subprocess.DEVNULL, env=OWN_ENVIRONMENT
     )
+
+
+class Side(Broker):
+    def __init__(self, folder, name, *settings):
+        super().__init__(folder, name, settings=[*ONE_PARTITION_EACH, *settings])
+        self.servers = f"127.0.0.1:{self.port}"
+
+    def tool(self, *words):
+        return millrace(*words, "-b", self.servers)
+
+    def delete_records(self, topic, before):
+        partitions = [{"PartitionIndex": 0, "Offset": before}]
+        answer = ask(self.connect(), "DeleteRecords", 2, TimeoutMs=5000, Topics=[{"Name": topic, "Partitions": partitions}])
+        assert list(found(answer, "LowWatermark")) == [before]
 
 
 class Mirror:

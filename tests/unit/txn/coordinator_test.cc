@@ -81,6 +81,38 @@ TEST_CASE_METHOD(OneId, "version 1 keeps the epoch, and only added partitions ar
   begin(at_epoch(0), false);
 }
 
+TEST_CASE_METHOD(OneId, "an adopted id repeats its last end, and its next producer gets a new id") {
+  const Producer theirs = at_epoch(5, 100);
+  REQUIRE(ask(Adopt{theirs, State::complete_commit, 3'000}, "y").error == none);
+  CHECK(stored().adopted);
+  CHECK(ask(End{theirs, true, false}, "y").error == none);
+  CHECK(ask(End{at_epoch(4, 100), true, true}, "y").error == none);
+  CHECK(ask(End{at_epoch(4, 100), true, false}, "y").error == producer_fenced);
+  CHECK(ask(End{theirs, false, false}, "y").error == invalid_txn_state);
+  CHECK(ask(Add{theirs, two, true}, "y").error == invalid_producer_id_mapping);
+
+  ask(Adopt{at_epoch(4, 100), State::empty, 3'000}, "y");
+  CHECK(stored().producer == theirs);
+  ask(Adopt{at_epoch(6, 100), State::complete_abort, 3'000}, "y");
+  CHECK(ask(End{at_epoch(6, 100), true, false}, "y").error == invalid_txn_state);
+  CHECK(ask(Adopt{at_epoch(7, 100), State::ongoing, 3'000}, "y").error == invalid_request);
+
+  CHECK(ask(Init{3'000}, "y").producer == at_epoch(0, 8));
+  ask(Adopt{at_epoch(9, 100), State::empty, 3'000, INT64_MAX}, "y");
+  CHECK(ask(Add{at_epoch(0, 8), two, true}, "y").error == none);
+}
+
+TEST_CASE_METHOD(OneId, "a mirror replaces an own id only if it has been unused since the way back began") {
+  const auto adopt = [this](Producer producer, int64_t before_ms) {
+    REQUIRE(ask(Adopt{producer, State::complete_commit, 3'000, before_ms}).error == none);
+    return stored().adopted;
+  };
+  CHECK_FALSE(adopt(at_epoch(5, 100), 0));
+  CHECK_FALSE(adopt(at_epoch(5, 100), now.wall_ms));
+  CHECK_FALSE(adopt(at_epoch(0), now.wall_ms + 1));
+  CHECK(adopt(at_epoch(5, 100), now.wall_ms + 1));
+}
+
 TEST_CASE_METHOD(OneId, "version 2 may abort, but not commit, without a transaction") {
   CHECK(ask(End{at_epoch(0), true, true}).error == invalid_txn_state);
   CHECK(ask(End{at_epoch(0), false, true}).producer == at_epoch(1));
