@@ -16,7 +16,8 @@ constexpr std::string_view kViews[] = {"/",           "/flow",
                                        "/mirrors",    "/mirrors/{name}",
                                        "/schemas",    "/schemas/{name}",
                                        "/connectors", "/connectors/{name}",
-                                       "/sql",        "/access"};
+                                       "/sql",        "/clients",
+                                       "/access"};
 
 std::string_view web_file(std::string_view start, std::string_view end) {
   const auto files = web_files();

@@ -20,7 +20,7 @@ void add_routes(Console& console, http::Api& api) {
   for (const auto add :
        {add_session_routes, add_topic_routes, add_backup_routes, add_mirror_routes, add_record_routes,
         add_produce_routes, add_group_routes, add_broker_routes, add_move_routes, add_access_routes,
-        add_schema_routes, add_connector_routes, add_sql_routes})
+        add_client_routes, add_schema_routes, add_connector_routes, add_sql_routes})
     add(routes);
   std::ranges::move(routes.take(), std::back_inserter(api.routes));
   add_pages(console.config.prefix, console.config.path, api.routes);

@@ -11,10 +11,11 @@ import confluent_kafka
 import pytest
 from confluent_kafka.admin import AdminClient, ConfigResource
 
-from lib.harness import OWN_ENVIRONMENT, Broker, assert_becomes, eventually, poll_until
+from lib.harness import OWN_ENVIRONMENT, Broker, Connection, assert_becomes, eventually, poll_until
 from lib.mirrors import Mirror
 from lib.pipelines.connect import PLAIN_JSON, Connect, consume, produce
 from lib.platform.console import Console, dev_cluster, secure_console
+from lib.protocol.logins import log_in
 from lib.services import Http, command_environment, millrace, start_platform
 from lib.tiering import ON_REQUEST, in_folder, read, write
 
@@ -497,10 +498,57 @@ def test_users_and_their_rights(open_tab, in_folder, way):
         assert_becomes(rights, {"DENY READ TOPIC LITERAL pay 127.0.0.2"}, "the ACL")
         tab.form("Remove", "Remove", {CONFIRM: "User:bob"})
         tab.form("Add a producer or consumer", "Add", {"User": "bob", "Topic": "in", "Group": "g", CONFIRM: "bob"})
-        producer = {"User": "bob", "Role": "producer", "Topic": "out-", "Transactional id": "t-", "The names are": "PREFIXED"}
+        producer = {"User": "bob", "Acts as": "producer", "Topic": "out-", "Transactional id": "t-", "The names are": "PREFIXED"}
         tab.form("Add a producer or consumer", "Add", producer | {CONFIRM: "bob"})
         entries = ["READ TOPIC LITERAL in", "READ GROUP LITERAL g", "WRITE TOPIC PREFIXED out-", "CREATE TOPIC PREFIXED out-"]
         assert_becomes(rights, {f"ALLOW {entry} *" for entry in [*entries, "WRITE TRANSACTIONAL_ID PREFIXED t-"]}, "the ACLs")
+
+
+def test_roles_passwords_and_clients(open_tab, in_folder, way):
+    with secure_console(in_folder, roles=("registry",)) as (admin, ann):
+        shell = {**OWN_ENVIRONMENT, "MILLRACE_COMMAND_CONFIG": "s/client/millrace.properties"}
+        tab = open_tab(admin.url, shell=shell if way == "command" else None)
+        tab.refusals_expected = True
+        tab.go("/access?tab=roles")
+        tab.log_in(*admin.login)
+
+        def may_read(user, groups=""):
+            asked = {
+                "permission": "ALLOW",
+                "operation": "READ",
+                "type": "TOPIC",
+                "pattern": "LITERAL",
+                "resource": "payroll",
+                "host": "*",
+            }
+            return admin.api("POST", "acls/check", {**asked, "principal": f"User:{user}", "groups": groups})["allowed"]
+
+        tab.form("Create a role", "Add", {"Role": "clerks", "Topic": "payroll", "Group": "g"})
+        tab.form("Members", "Change", {"Name": "ann"})
+        tab.form("Members", "Change", {"Kind": "group", "Name": "finance"})
+        tab.sees("ann, group finance")
+        assert (may_read("ann"), may_read("eve"), may_read("eve", "other, finance")) == (True, False, True)
+        tab.form("Delete", "Delete", {CONFIRM: "clerks"})
+        assert_becomes(lambda: may_read("ann"), False, "the role is gone")
+
+        tab.go("/topics/payroll")
+        tab.form("Produce", "Send", {"Value": "later", "Deliver to share groups": "10 min"})
+        tab.go("/topics/payroll?tab=producers", "admin")
+        tab.go("/flow", "payroll", "producer")
+        assert [header["key"] for header in admin.search("payroll")[0][0]["headers"]] == ["deliver-at"]
+        assert ann.api("GET", "producers")["rows"] == []
+        assert {row["principal"] for row in ann.api("GET", "connections")["rows"]} <= {"User:ann"}
+
+        with Connection(admin.broker_port, tls=admin.tls) as connection:
+            log_in(connection, "PLAIN", *ann.login)
+            tab.go("/access?tab=users&q=ann")
+            tab.form("Password", "Set", {"Password": "second", "Keep the present one until it is retired": True}, given="second")
+            tab.go(f"/clients?q=:{connection.socket.getsockname()[1]}", "ann (old password)")
+            tab.form("Disconnect", "Disconnect")
+            tab.sees("There are no such connections.")
+        tab.go("/access?tab=users&q=ann")
+        tab.form("Retire old password", "Retire", {"Also if connections still use it": True})
+        assert_becomes(lambda: "old_password" in admin.api("GET", "users?q=ann")["rows"][0], False, "one password is left")
 
 
 def test_a_topic_is_branched_and_restored(open_tab, way, folder):

@@ -23,6 +23,7 @@ VIEWS = {
     "/topics": "stars-per-minute",
     "/topics/ratings?open=0:0": "rating_id",
     "/topics/ratings?tab=partitions": "First offset",
+    "/topics/ratings?tab=producers": "connector-producer-ratings-generator",
     "/topics/ratings?tab=groups": "CSAS_RATINGS",
     "/topics/ratings?tab=schema": "fields",
     "/topics/ratings?tab=config": "cleanup.policy",
@@ -44,6 +45,8 @@ VIEWS = {
     "/connectors/stars-to-sqlite?tab=offsets": "kafka_topic",
     "/sql": "STARS_PER_MINUTE",
     "/sql?tab=queries": "CTAS_STARS",
+    "/clients?q=ratings-generator": "writes ratings",
+    "/access?tab=roles": "no authorizer",
     "/access?tab=quotas": "no quotas",
 }
 

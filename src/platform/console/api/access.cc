@@ -1,8 +1,10 @@
-// Users, ACLs and quotas, and the question which entry lets a user do something.
+// Users, ACLs, roles and quotas, and the question which entry lets a user do something.
 #include "base/strings/text.h"
 #include "client/admin/acls.h"
 #include "client/admin/configs.h"
+#include "client/admin/connections.h"
 #include "client/admin/quotas.h"
+#include "client/admin/roles.h"
 #include "client/admin/users.h"
 #include "io/posix_random.h"
 #include "platform/console/api/call.h"
@@ -146,14 +148,51 @@ Answer check_access(const Call& call) {
   return verdict(false, "No entry allows it.");
 }
 
+Answer list_roles(const Call& call) {
+  const auto roles = client::describe_roles(call.session());
+  if (roles.code() == ErrorCode::security_disabled)
+    return json_answer(
+        {{"total", 0}, {"offset", 0}, {"rows", Json::array()}, {"disabled", message_of(roles.error())}});
+  if (!roles.ok()) return roles.error();
+  Listing listing(call);
+  for (const auto& [name, role] : *roles) listing.offer(name);
+  return json_answer(listing.page([&](const std::string& name, Json& row) {
+    const client::Role& role = roles->at(name);
+    row.update(
+        {{"users", first_of(role.users)}, {"groups", first_of(role.groups)}, {"acls", role.acls.size()}});
+  }));
+}
+
+Answer change_role_members(const Call& call) {
+  const std::vector<std::string> named{call.text("member")}, none;
+  const bool is_group = call.text("kind") == "group";
+  TRY_ASSIGN(const auto entries,
+             client::role_assignments(call.name(), is_group ? none : named, is_group ? named : none));
+  if (call.text("action") == "assign") {
+    TRY(client::create_acls(call.session(), entries));
+    return json_answer();
+  }
+  if (call.text("action") != "unassign") return bad_request("The action must be assign or unassign.");
+  TRY_ASSIGN(const auto deleted, client::delete_exact_acls(call.session(), entries));
+  if (deleted.empty()) return Error(ErrorCode::not_found, "The role has no such member.");
+  return json_answer();
+}
+
+Answer remove_role(const Call& call) {
+  TRY(client::delete_role(call.session(), call.name()));
+  return json_answer();
+}
+
 Answer list_users(const Call& call) {
   TRY_ASSIGN(const client::ScramUsers users, client::describe_users(call.session()));
   // In a cluster without passwords, no name is more suspicious than another.
   if (const auto name = call.request.query("knows"))
     return json_answer(users.empty() || users.contains(std::string(*name)));
+  TRY_ASSIGN(const auto rotating, client::users_with_old_passwords(call.session()));
   Listing listing(call);
   for (const auto& [name, mechanisms] : users) listing.offer(name);
   return json_answer(listing.page([&](const std::string& name, Json& row) {
+    if (rotating.contains(name)) row["old_password"] = true;
     for (const auto& [mechanism, iterations] : users.at(name))
       row["mechanisms"].push_back(security::name_of(mechanism));
   }));
@@ -168,11 +207,18 @@ Answer store_user(const Call& call) {
                   : changed_since_preview("the user has been deleted");
   if (is_new && trim(call.name()) != call.name()) return bad_request("The name begins or ends with a space.");
   if (call.text("password").empty()) return bad_request("The password is empty.");
-  TRY(client::store_password(call.session(), call.name(), call.text("password"), [](size_t size) {
+  const auto store = member(call.body, "keep_old") == true ? client::add_password : client::store_password;
+  TRY(store(call.session(), call.name(), call.text("password"), [](size_t size) {
     Bytes salt(size);
     io::PosixRandom().fill(salt);
     return salt;
   }));
+  return json_answer();
+}
+
+Answer retire_password(const Call& call) {
+  if (member(call.body, "force") != true) TRY(client::check_old_password_unused(call.session(), call.name()));
+  TRY(client::retire_old_password(call.session(), call.name()));
   return json_answer();
 }
 
@@ -212,9 +258,13 @@ void add_access_routes(Routes& routes) {
   routes.add("POST", "/acls/delete", "Delete an ACL", delete_acl);
   routes.add("POST", "/acls/check", "Whether a user may do something, and by which entry", check_access,
              Effect::none);
+  routes.add("GET", "/roles", "List the roles", list_roles);
+  routes.add("POST", "/roles/{name}/members", "Assign a role, or take it away", change_role_members);
+  routes.add("DELETE", "/roles/{name}", "Delete a role", remove_role);
   routes.add("GET", "/users", "List the users with a password", list_users);
   routes.add("POST", "/users/{name}", "Create a user", store_user);
   routes.add("PUT", "/users/{name}", "Replace a password", store_user);
+  routes.add("POST", "/users/{name}/retire", "Remove the old one of two passwords", retire_password);
   routes.add("DELETE", "/users/{name}", "Delete a user", delete_user);
   routes.add("GET", "/quotas", "List the quotas", list_quotas);
   routes.add("PATCH", "/quotas", "Set or remove a quota", change_quota);

@@ -101,6 +101,7 @@ void add_group_routes(Routes& routes);
 void add_broker_routes(Routes& routes);
 void add_move_routes(Routes& routes);
 void add_access_routes(Routes& routes);
+void add_client_routes(Routes& routes);
 void add_schema_routes(Routes& routes);
 void add_connector_routes(Routes& routes);
 void add_sql_routes(Routes& routes);

@@ -146,10 +146,13 @@ Answer get_group(const Call& call) {
                        {"host", m.client_host},
                        {"partitions", std::move(assigned)}});
   }
+  int64_t waiting = 0;
+  for (const auto& [where, count] : now.group.waiting) waiting += count;
   return json_answer(
       {{"type", now.group.type},
        {"state", now.group.state},
        {"assignor", now.group.assignor},
+       {"waiting", waiting},
        {"trend", or_null(lag_trend(call, call.name()))},
        {"growing", has_growing_lag(call, call.name())},
        {"history", json_of(call.visitor->history.series({History::Key::Kind::lag, call.name()}))},

@@ -8,6 +8,7 @@ import { SessionContext } from "./lib/shapes";
 import { Access } from "./pages/access";
 import { Backups } from "./pages/backups";
 import { Brokers } from "./pages/brokers";
+import { Clients } from "./pages/clients";
 import { ConnectorPage, Connectors } from "./pages/connectors";
 import { Flow } from "./pages/flow";
 import { GroupPage, GroupsPage } from "./pages/groups";
@@ -53,6 +54,7 @@ const sections: Record<string, Section> = {
     needs: ["connect", "connect.url"],
   },
   sql: { title: "SQL", icon: "M2 4l4 4-4 4M8 12h6", List: Sql, needs: ["sql", "ksql.url"] },
+  clients: { title: "Clients", icon: "M2 3h12v8H2zM8 11v3M5 14h6", List: Clients },
   access: { title: "Access", icon: "M3 7h10v7H3zM5 7V4l2-2h2l2 2v3", List: Access },
 };
 

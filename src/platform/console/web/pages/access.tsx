@@ -1,10 +1,10 @@
-// ACLs, users and quotas, and the question whether a user may do something.
+// ACLs, roles, users and quotas, and the question whether a user may do something.
 import { useState } from "preact/hooks";
 import { call, change, pathOf, usePoll, withQuery } from "../lib/api";
-import { byteRateProblem, command, named, option, plainNumber, plainSetting, setting } from "../lib/format";
+import { byteRateProblem, command, named, option, plainNumber, plainSetting, plural, setting } from "../lib/format";
 import { here, param } from "../lib/location";
 import type { Listed } from "../lib/shapes";
-import { Action, type Close, Field, Form, useFields } from "../parts/form";
+import { Action, Check, type Close, Field, Form, useFields } from "../parts/form";
 import { Failure, Nothing, Notice, Page, Search, State, Tabs } from "../parts/layout";
 import { type Column, Listing, Table, useListing, phone } from "../parts/table";
 
@@ -23,9 +23,10 @@ const principalOf = (user: string) => (/^(user|group|role):/i.test(user) ? user 
 /** Users with a certificate or a token are in no list, so a name without a password is only worth a question. */
 function useUnknownUser(user: string) {
   const name = principalOf(user).replace(/^User:/, "");
-  const { data, error } = usePoll<boolean>(!!user && name !== "*" && withQuery("users", { knows: name }), Infinity);
+  const isNamed = !!user && name !== "*" && !user.startsWith("Role:");
+  const { data, error } = usePoll<boolean>(isNamed && withQuery("users", { knows: name }), Infinity);
   return {
-    pending: !!user && name !== "*" && data === undefined && !error,
+    pending: isNamed && data === undefined && !error,
     confirm: data === false ? name : undefined,
     notice: data === false && (
       <Notice tone="warn">
@@ -37,15 +38,22 @@ function useUnknownUser(user: string) {
 
 const choices = (names: string[]) => Object.fromEntries(names.map((name) => [name, word(name)]));
 
+const principalWords = (principal: string) =>
+  principal.startsWith("Role:") ? ["--role", principal.slice(5)] : ["--user", principal.replace(/^User:/, "")];
+const isAssignment = (acl: Acl) => acl.type === "USER" && acl.resource.startsWith("Role:");
+const memberCommand = (verb: string, role: string, isGroup: boolean, member: string) =>
+  command("role", verb, isGroup ? "--oidc-group" : "--user", member, named(role));
+
 function aclCommand(verb: string, acl: Acl) {
+  if (isAssignment(acl))
+    return memberCommand("unassign", acl.resource.slice(5), acl.principal.startsWith("Group:"), acl.principal);
   const flag = { DELEGATION_TOKEN: "--token", USER: "--token-owner" }[acl.type] ?? `--${word(acl.type).replace(" ", "-")}`;
   const resource = acl.type === "CLUSTER" ? flag : [flag, acl.resource];
   if (verb === "list") return command("acl", verb, resource);
   return command(
     "acl",
     verb,
-    "--user",
-    acl.principal.replace(/^User:/, ""),
+    principalWords(acl.principal),
     acl.host !== "*" && ["--host", acl.host],
     resource,
     acl.pattern === "PREFIXED" && "--prefix",
@@ -56,10 +64,15 @@ function aclCommand(verb: string, acl: Acl) {
   );
 }
 
-const resourceOf = (a: Acl) => `${word(a.type)} ${a.resource}${a.pattern === "PREFIXED" ? " (prefix)" : ""}`;
+const resourceOf = (a: Acl) =>
+  isAssignment(a)
+    ? `has the role ${a.resource.slice(5)}`
+    : `${word(a.type)} ${a.resource}${a.pattern === "PREFIXED" ? " (prefix)" : ""}`;
 const sentenceOf = (a: Acl) =>
-  `${a.principal} ${a.permission === "DENY" ? "may not" : "may"} ${word(a.operation)} ${resourceOf(a)}` +
-  (a.host === "*" ? "" : ` from ${a.host}`);
+  isAssignment(a)
+    ? `${a.principal} ${resourceOf(a)}`
+    : `${a.principal} ${a.permission === "DENY" ? "may not" : "may"} ${word(a.operation)} ${resourceOf(a)}` +
+      (a.host === "*" ? "" : ` from ${a.host}`);
 
 const aclColumns: Column<Acl>[] = phone.matches
   ? [{ title: "Entry", cell: (a) => <span class="two-lines">{sentenceOf(a)}</span> }]
@@ -84,24 +97,26 @@ const presets: Record<string, string[][]> = {
   ],
 };
 
-function Preset({ topic = "", close }: Close & { topic?: string }) {
+/** With `role`, which is empty for a new one, the rights go to a role. */
+function Preset({ topic = "", role, close }: Close & { topic?: string; role?: string }) {
   const [form, bind] = useFields({
-    user: "",
+    user: role ?? "",
     role: "consumer",
     TOPIC: topic,
     GROUP: "",
     TRANSACTIONAL_ID: "",
     pattern: "LITERAL",
   });
+  const name = role === undefined ? form.user : `Role:${form.user}`;
   const acls = presets[form.role]
     .map(([type, operation]) => ({ type, operation, resource: form[type as "TOPIC"] }))
     .filter((acl) => acl.resource)
-    .map((acl) => ({ ...acl, principal: principalOf(form.user), permission: "ALLOW", pattern: form.pattern, host: "*" }));
+    .map((acl) => ({ ...acl, principal: principalOf(name), permission: "ALLOW", pattern: form.pattern, host: "*" }));
   const isConsumer = form.role === "consumer";
-  const user = useUnknownUser(form.user);
+  const user = useUnknownUser(name);
   return (
     <Form
-      title="Give a client its rights"
+      title={role === undefined ? "Give a client its rights" : "Give a role its rights"}
       verb="Add"
       wide
       close={close}
@@ -111,14 +126,14 @@ function Preset({ topic = "", close }: Close & { topic?: string }) {
       command={command(
         "acl",
         "add",
-        ["--user", form.user || "NAME", `--${form.role}`, "--topic", form.TOPIC || "TOPIC"],
+        [...principalWords(principalOf(name || "NAME")), `--${form.role}`, "--topic", form.TOPIC || "TOPIC"],
         isConsumer ? option("--group", form.GROUP) : option("--transactional-id", form.TRANSACTIONAL_ID),
         form.pattern === "PREFIXED" && "--prefix",
       )}
     >
       <div class="pair">
-        <Field label="User" required {...bind("user")} />
-        <Field label="Role" options={{ consumer: "Consumer", producer: "Producer" }} {...bind("role")} />
+        <Field label={role === undefined ? "User" : "Role"} required {...bind("user")} />
+        <Field label="Acts as" options={{ consumer: "Consumer", producer: "Producer" }} {...bind("role")} />
       </div>
       <div class="pair">
         <Field label="Topic" required {...bind("TOPIC")} />
@@ -145,6 +160,7 @@ function AclForm({ topic = "", asking, close }: Close & { topic?: string; asking
     pattern: "LITERAL",
     resource: topic,
     host: "*",
+    groups: "",
   });
   const [verdict, setVerdict] = useState<{ allowed: boolean; why: string; certain: boolean; entries: Acl[]; form: unknown }>();
   const offered = [...operations[form.type], ...(asking ? [] : ["ALL"])];
@@ -169,7 +185,7 @@ function AclForm({ topic = "", asking, close }: Close & { topic?: string; asking
       command={aclCommand(asking ? "list" : "add", acl)}
     >
       <div class="pair">
-        <Field label="User" required {...bind("user")} />
+        <Field label="User" hint="Or a role, as Role:NAME." required {...bind("user")} />
         <Field
           label="From the address"
           hint={form.host !== "*" && "Through the console and the other services, the address of the caller counts."}
@@ -181,6 +197,7 @@ function AclForm({ topic = "", asking, close }: Close & { topic?: string; asking
         {form.type !== "CLUSTER" && <Field label="Name" required {...bind("resource")} />}
       </div>
       <Field label="Operation" options={choices(offered)} {...bind("operation")} value={operation} />
+      {asking && <Field label="Groups in the user's token" placeholder="none" hint="Separated by commas." {...bind("groups")} />}
       {!asking && (
         <div class="pair">
           <Field label="Effect" options={choices(["ALLOW", "DENY"])} {...bind("permission")} />
@@ -248,26 +265,145 @@ export function Acls({ topic }: { topic?: string }) {
   );
 }
 
+interface Role {
+  name: string;
+  users: string[];
+  groups: string[];
+  acls: number;
+}
+
+const membersOf = (role: Role) => [...role.users, ...role.groups.map((group) => `group ${group}`)].join(", ");
+
+function Members({ role, close }: Close & { role: Role }) {
+  const [form, bind] = useFields({ action: "assign", kind: "user", member: "" });
+  const user = useUnknownUser(form.action === "assign" && form.kind === "user" ? form.member : "");
+  return (
+    <Form
+      title={`Members of ${role.name}`}
+      verb="Change"
+      close={close}
+      disabled={user.pending}
+      confirm={user.confirm}
+      submit={() => change("POST", pathOf("roles", role.name, "/members"), form)}
+      command={memberCommand(form.action, role.name, form.kind === "group", form.member || "NAME")}
+    >
+      <p>{membersOf(role) || "The role has no members."}</p>
+      <div class="pair">
+        <Field label="Action" options={{ assign: "Give the role to", unassign: "Take the role from" }} {...bind("action")} />
+        <Field label="Kind" options={{ user: "a user", group: "an OIDC group" }} {...bind("kind")} />
+      </div>
+      <Field label="Name" required {...bind("member")} />
+      {user.notice}
+    </Form>
+  );
+}
+
+function Roles() {
+  const list = useListing<Listed<Role> & { disabled?: string }>("roles");
+  const changes = (role: Role) => (
+    <span key={role.name}>
+      <Action label="Members" kind="plain" form={(close) => <Members role={role} close={close} />} />
+      <Action label="Grant" kind="plain" form={(close) => <Preset role={role.name} close={close} />} />
+      <Action
+        label="Delete"
+        kind="plain"
+        form={(close) => (
+          <Form
+            title="Delete the role"
+            verb="Delete"
+            confirm={role.name}
+            close={close}
+            command={command("role", "delete", named(role.name), "--yes")}
+            submit={() => change("DELETE", pathOf("roles", role.name))}
+          >
+            <p>What its ACLs allow or deny no longer applies to its members.</p>
+          </Form>
+        )}
+      />
+    </span>
+  );
+  return (
+    <>
+      <div class="bar">
+        <Search label="Search roles" />
+        {!list.data?.disabled && (
+          <span class="actions">
+            <Action label="Create a role" form={(close) => <Preset role="" close={close} />} />
+          </span>
+        )}
+      </div>
+      <Listing
+        label="Roles"
+        of={list}
+        empty={list.data?.disabled ?? <Nothing of="roles" />}
+        columns={[
+          { title: "Name", sort: "name", cell: (r) => r.name },
+          { title: "Members", cell: membersOf },
+          {
+            title: "Rights",
+            width: 100,
+            cell: (r) => <a href={here({ tab: "acls", principal: `Role:${r.name}`, q: "", row: "" })}>{plural(r.acls, "ACL")}</a>,
+          },
+          { title: "Change", width: 220, cell: changes },
+        ]}
+      />
+    </>
+  );
+}
+
+function RetirePassword({ name, close }: Close & { name: string }) {
+  const [force, setForce] = useState(false);
+  return (
+    <Form
+      title={`Retire the old password of ${name}`}
+      verb="Retire"
+      close={close}
+      submit={() => change("POST", pathOf("users", name, "/retire"), { force })}
+      command={command("user", "retire-password", force && "--force", named(name))}
+    >
+      <Check checked={force} set={setForce}>
+        Also if connections still use it
+      </Check>
+    </Form>
+  );
+}
+
 function Password({ name, close }: Close & { name?: string }) {
   const [form, bind] = useFields({ name: name ?? "", password: "" });
+  const [keepsOld, setKeepsOld] = useState(false);
   return (
     <Form
       title={name ? `A new password for ${name}` : "Create a user"}
       verb={name ? "Set" : "Create"}
       close={close}
-      submit={() => change(name ? "PUT" : "POST", pathOf("users", form.name), { password: form.password })}
-      command={command("user", name ? "password" : "create", form.name || "NAME", "--password-file", "-")}
+      submit={() => change(name ? "PUT" : "POST", pathOf("users", form.name), { password: form.password, keep_old: keepsOld })}
+      command={command(
+        "user",
+        name ? "password" : "create",
+        form.name || "NAME",
+        keepsOld && "--keep-old",
+        "--password-file",
+        "-",
+      )}
     >
       {!name && <Field label="Name" required {...bind("name")} />}
       <Field label="Password" type="password" required {...bind("password")} />
+      {name && (
+        <Check checked={keepsOld} set={setKeepsOld}>
+          Keep the present one until it is retired
+        </Check>
+      )}
     </Form>
   );
 }
 
 function Users() {
-  const list = useListing<Listed<{ name: string; mechanisms: string[] }>>("users");
-  const changes = ({ name }: { name: string }) => (
+  const list = useListing<Listed<{ name: string; mechanisms: string[]; old_password?: boolean }>>("users");
+  const changes = ({ name, old_password }: { name: string; old_password?: boolean }) => (
     <span key={name}>
+      {old_password && (
+        <Action label="Retire old password" kind="plain" form={(close) => <RetirePassword name={name} close={close} />} />
+      )}
       <Action label="Password" kind="plain" form={(close) => <Password name={name} close={close} />} />
       <Action
         label="Delete"
@@ -281,7 +417,7 @@ function Users() {
             command={command("user", "delete", named(name), "--yes")}
             submit={() => change("DELETE", pathOf("users", name))}
           >
-            <p>The user's ACLs and quotas remain.</p>
+            <p>The user's ACLs, roles and quotas remain.</p>
           </Form>
         )}
       />
@@ -307,7 +443,7 @@ function Users() {
             width: 80,
             cell: (u) => <a href={here({ tab: "acls", principal: `User:${u.name}`, q: "", row: "" })}>ACLs</a>,
           },
-          { title: "Change", width: 160, cell: changes },
+          { title: "Change", width: list.data?.rows.some((u) => u.old_password) ? 310 : 160, cell: changes },
         ]}
       />
     </>
@@ -416,6 +552,6 @@ function Quotas() {
 
 export const Access = () => (
   <Page title="Access">
-    <Tabs tabs={{ ACLs: () => <Acls />, Users: () => <Users />, Quotas: () => <Quotas /> }} />
+    <Tabs tabs={{ ACLs: () => <Acls />, Roles: () => <Roles />, Users: () => <Users />, Quotas: () => <Quotas /> }} />
   </Page>
 );

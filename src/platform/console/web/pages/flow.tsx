@@ -1,5 +1,4 @@
-// The graph of connectors, topics, queries and groups. Every edge is a fact that a service or a broker has reported, so
-// plain producers, which nobody records, are not in it.
+// The graph of producers, connectors, topics, queries and groups. Every edge is a fact that a service or a broker has reported.
 import { useEffect, useState } from "preact/hooks";
 import { type Polled, usePoll, withQuery } from "../lib/api";
 import { compact, count, rate } from "../lib/format";
@@ -19,6 +18,7 @@ import {
   useSession,
 } from "../lib/shapes";
 import { Empty, Failure, Notice, Page, Switch } from "../parts/layout";
+import { type Client, type ClientList, connectionsLink, userOf } from "./clients";
 import type { Placement } from "./flow_layout";
 
 const nodesMax = 200;
@@ -40,7 +40,7 @@ export interface FlowEdge {
   lag?: number | null;
 }
 
-function graphOf(topics: TopicRow[], groups: GroupRow[], connectors: Connector[], catalog?: SqlCatalog) {
+function graphOf(topics: TopicRow[], groups: GroupRow[], producers: Client[], connectors: Connector[], catalog?: SqlCatalog) {
   const nodes = new Map<string, FlowNode>();
   const edges: FlowEdge[] = [];
   const add = (kind: string, name: string, href: string, note: string, trouble?: string) => {
@@ -90,8 +90,15 @@ function graphOf(topics: TopicRow[], groups: GroupRow[], connectors: Connector[]
     const inputs = g.inputs.map((input) => input.topic).filter((name) => !name.startsWith("_"));
     if (inputs.length) reads(add("group", g.name, link("groups", g.name), g.state.toLowerCase()), inputs, g.name);
   }
-  // What arrives at a topic is known only as a sum, so it can be put on an edge only if there is one.
-  for (const edge of edges.filter((e) => e.to.startsWith("topic:"))) {
+  const served = new Set(edges.map((edge) => edge.to));
+  for (const p of producers.filter((p) => !/^(_|connect-(configs|offsets|status)$)/.test(p.writes[0]))) {
+    // Connectors and queries are in the graph already.
+    if (served.has(`topic:${p.writes[0]}`) && /^(connector-|millrace-sql)/.test(p.client)) continue;
+    const name = p.principal === "User:ANONYMOUS" ? p.client || userOf(p) : `${userOf(p)} ${p.client}`.trim();
+    edges.push({ from: add("producer", name, connectionsLink(p), ""), to: topic(p.writes[0]), rate: p.records });
+  }
+  // A service's part of what arrives at a topic is not known, so it can be put on its edge only if there is no other.
+  for (const edge of edges.filter((e) => e.to.startsWith("topic:") && e.rate === undefined)) {
     if (edges.every((other) => other === edge || other.to !== edge.to))
       edge.rate = topics.find((t) => `topic:${t.name}` === edge.to)?.rate;
   }
@@ -185,7 +192,14 @@ export function Flow() {
   );
   const connectors = usePoll<Connector[]>(session.connect && "connectors?topics=true");
   const catalog = usePoll<SqlCatalog>(session.sql && "sql/queries");
-  const all = graphOf(topics.data?.rows ?? [], groups.data?.rows ?? [], connectors.data ?? [], catalog.data);
+  const producers = usePoll<ClientList>("producers", 5000);
+  const all = graphOf(
+    topics.data?.rows ?? [],
+    groups.data?.rows ?? [],
+    producers.data?.rows ?? [],
+    connectors.data ?? [],
+    catalog.data,
+  );
   const centre = focus || (all.nodes.length > nodesMax ? all.edges[0]?.from : "");
   const near = centre ? around(centre, all.edges) : new Set(all.nodes.map((n) => n.id));
   const nodes = all.nodes.filter((n) => near.has(n.id));
@@ -195,6 +209,7 @@ export function Flow() {
     <Page
       title="Flow"
       figures={{
+        Producers: counted("producer", producers),
         Sources: counted("source", connectors),
         Topics: counted("topic", topics),
         Queries: counted("query", catalog),
@@ -214,7 +229,7 @@ export function Flow() {
         <Switch name="large">Full size</Switch>
         {focus && <a href={here({ around: "" })}>Show everything</a>}
       </div>
-      {[topics, groups, connectors, catalog].map((part) => (
+      {[topics, groups, producers, connectors, catalog].map((part) => (
         <Failure of={part} />
       ))}
       {nodes
@@ -234,7 +249,9 @@ export function Flow() {
           groups.data &&
           !connectors.error &&
           !catalog.error && (
-            <Empty>Nothing flows here yet. Connectors, queries and groups appear with the topics that they read and write.</Empty>
+            <Empty>
+              Nothing flows here yet. Producers, connectors, queries and groups appear with the topics that they read and write.
+            </Empty>
           )
         )}
       </div>

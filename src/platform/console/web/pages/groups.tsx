@@ -27,6 +27,8 @@ interface Group {
   type: string;
   state: string;
   assignor: string;
+  /** The delayed records of a share group. */
+  waiting: number;
   trend: number | null;
   growing: boolean;
   history: Series;
@@ -328,6 +330,7 @@ export function GroupPage({ name }: { name: string }) {
       figures={
         group && {
           Lag: count(lag),
+          ...(group.waiting > 0 && { "Of that, delayed": count(group.waiting) }),
           "Oldest unread": duration(waits.length ? Math.max(...waits) : null),
           Trend: trendOf({ ...group, lag }),
           Members: count(group.members.length),

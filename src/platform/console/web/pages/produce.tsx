@@ -1,7 +1,7 @@
 // The form that writes one record, new or edited.
 import { useState } from "preact/hooks";
 import { type Long, change, pathOf, readData, usePoll, writeJson } from "../lib/api";
-import { command, count, indented, named, piped } from "../lib/format";
+import { command, count, indented, named, parseTime, piped, plainSetting, timeExample } from "../lib/format";
 import { recordLink } from "../lib/location";
 import { type Connector, type Topic, useSession } from "../lib/shapes";
 import { Check, type Close, Field, Form } from "../parts/form";
@@ -131,6 +131,10 @@ function Headers({ headers, set }: { headers: HeaderDraft[]; set: (headers: Head
   );
 }
 
+/** For the header deliver-at: from a time, or from a delay such as "10 min". NaN if the text is neither. */
+const deliveryTime = (text: string) =>
+  +new Date(/^\d+(\.\d+)?\s*[a-z]+$/i.test(text.trim()) ? Date.now() + +plainSetting("delay.ms", text.trim()) : parseTime(text));
+
 /** What a part that the user has typed becomes in a topic with or without a schema for it. */
 function fitted(name: "key" | "value", draft: Draft, hasSchema: boolean): Draft {
   if (draft.chosen || (draft.as !== "text" && draft.as !== "plain")) return draft;
@@ -155,6 +159,10 @@ export function Produce({ topic, record, close }: Close & { topic: Topic; record
   const [edited, setEdited] = useState<{ key?: Draft; value?: Draft; partition?: string }>({});
   const [headers, setHeaders] = useState(record?.headers.filter((h) => !isErrorHeader(h.key)).map(headerDraftOf) ?? []);
   const [keepsTime, setKeepsTime] = useState(false);
+  const [delay, setDelay] = useState("");
+  const badDelay =
+    delay && isNaN(deliveryTime(delay)) ? `Type a delay such as 10 min, or a time in UTC such as ${timeExample}.` : undefined;
+  const deliverAt = () => (delay && !badDelay ? [{ key: "deliver-at", value: new Date(deliveryTime(delay)).toJSON() }] : []);
 
   const initial = (name: "key" | "value"): Draft =>
     record
@@ -180,6 +188,8 @@ export function Produce({ topic, record, close }: Close & { topic: Topic; record
     partition: partition ? +partition : undefined,
     timestamp_ms: keepsTime ? record!.time : undefined,
   };
+  // A delay counts from the moment at which the record is sent.
+  const timedLine = () => ({ ...line, headers: [...line.headers, ...deliverAt()] });
   const draftProps = (name: "key" | "value") => ({
     hasSchema: !!(examples?.[name] || record?.[name].editable),
     set: (draft: Draft) => {
@@ -190,7 +200,7 @@ export function Produce({ topic, record, close }: Close & { topic: Topic; record
   });
   const submit = async () => {
     const stored = await change<{ partition: number; offset: Long }>("POST", pathOf("topics", target, "/records"), {
-      records: [line],
+      records: [timedLine()],
     });
     announce(
       <a href={recordLink(target, stored.partition, stored.offset)}>
@@ -206,11 +216,15 @@ export function Produce({ topic, record, close }: Close & { topic: Topic; record
       wide
       close={close}
       disabled={
-        isAsking || !knowsSchema || !!badPartition || [key, value, ...headers.map((header) => header.value)].some(problemOf)
+        isAsking ||
+        !knowsSchema ||
+        !!badPartition ||
+        !!badDelay ||
+        [key, value, ...headers.map((header) => header.value)].some(problemOf)
       }
       submit={submit}
       command={piped(
-        writeJson(line),
+        writeJson(timedLine()),
         command("produce", named(target || "TOPIC"), "--no-create", "--input", "json", !!partition && "--keep-partition"),
       )}
     >
@@ -271,6 +285,14 @@ export function Produce({ topic, record, close }: Close & { topic: Topic; record
             </Notice>
           ),
       )}
+      <Field
+        label="Deliver to share groups"
+        placeholder="at once"
+        hint="After a delay such as 10 min, or at a time in UTC."
+        value={delay}
+        set={setDelay}
+        problem={badDelay}
+      />
       <Headers headers={headers} set={setHeaders} />
       {record && (
         <Check checked={keepsTime} set={setKeepsTime}>

@@ -1,7 +1,7 @@
 // One record: its cells in the list, and its panel.
 import { useEffect, useState } from "preact/hooks";
 import { type Long, pathOf, readData, stream, withQuery } from "../lib/api";
-import { bytes, indented, time } from "../lib/format";
+import { bytes, indented, parseTime, time } from "../lib/format";
 import { link, recordLink } from "../lib/location";
 import type { Topic } from "../lib/shapes";
 import { Action } from "../parts/form";
@@ -88,6 +88,13 @@ function PartView({ title, part, subject }: { title: string; part: Part; subject
   );
 }
 
+/** The header deliver-at as a time in UTC, or as it is written if the page cannot read it. */
+function deliveryOf(record: KafkaRecord) {
+  const text = record.headers.findLast((header) => header.key === "deliver-at")?.value.text;
+  const ms = parseTime(text ?? "");
+  return isNaN(ms) ? text : time(ms);
+}
+
 const errorHeaders = /^__(connect|dlq)\.errors\./;
 export const isErrorHeader = (name: string) => errorHeaders.test(name);
 
@@ -165,6 +172,7 @@ export function RecordPanel({ topic, schemas, place }: { topic: Topic; schemas: 
                   {time(record.time)} <span class="dim">{String(record.time)}</span>
                 </>
               ),
+              "Delivery (UTC)": deliveryOf(record),
               Error: deadLetterOf(record)?.error,
               "Failed record": origin && (
                 <a

@@ -25,6 +25,7 @@ import { Listing, RowLink, Table, phone, useListing } from "../parts/table";
 import { Chart } from "../parts/widgets";
 import { Acls } from "./access";
 import { Branch, useStoreStatus } from "./backups";
+import { Producers } from "./clients";
 import { GroupTable } from "./groups";
 import { Import } from "./import";
 import { Produce } from "./produce";
@@ -358,6 +359,7 @@ export function TopicPage({ name }: { name: string }) {
           tabs={{
             Records: () => <Records topic={topic} schemas={own} />,
             Partitions: () => <Partitions topic={topic} />,
+            Producers: () => <Producers topic={name} />,
             Groups: () => <Readers name={name} />,
             Schema: schema,
             Config: () => <Settings path={pathOf("topics", name, "/config")} topic={topic} />,
