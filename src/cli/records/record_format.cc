@@ -129,7 +129,10 @@ void RecordFormat::append(std::string& out, const client::ConsumedRecord& record
 }
 
 std::string record_json(const client::ConsumedRecord& record, const registry::JsonParts& embedded) {
-  return serde::dump_exact(registry::json_of_record(record, embedded)) + "\n";
+  std::string line;
+  registry::append_record_json(record, embedded, line);
+  line += '\n';
+  return line;
 }
 
 Result<Json> parse_line(std::string_view line) {

@@ -29,7 +29,7 @@ class RecordFormat {
   std::vector<Piece> pieces_;
 };
 
-/// registry::json_of_record() on one line.
+/// registry::append_record_json() and a line break.
 std::string record_json(const client::ConsumedRecord& record, const registry::JsonParts& embedded = {});
 /// Error: invalid_argument.
 Result<serde::Json> parse_line(std::string_view line);

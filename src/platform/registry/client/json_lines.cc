@@ -6,6 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/strings/json_string.h"
 #include "base/strings/similar_names.h"
 #include "base/strings/utf8.h"
 #include "platform/registry/client/client.h"
@@ -20,21 +21,24 @@ using serde::Json;
 constexpr size_t kWritersMax = 1'000;
 constexpr size_t kOrderedPartitionsMax = 100'000;
 
-void put_bytes(Json& object, const std::string& field, const std::optional<Bytes>& bytes,
-               bool is_json = false) {
-  if (Result<Json> parsed = bytes && is_json ? serde::parse_exact(as_text(*bytes)) : ErrorCode::parse_error;
-      parsed.ok()) {
-    const bool ambiguous = parsed->is_string() || parsed->is_null();
-    object[field] = std::move(*parsed);
-    if (ambiguous) object[field + "_encoding"] = "json";
-  } else if (!bytes) {
-    object[field] = nullptr;
+/// Appends a member, and one for its encoding if it needs that.
+void put_bytes(std::string_view field, std::optional<ByteView> bytes, bool is_json, std::string& out) {
+  out.append("\"").append(field).append("\":");
+  std::string_view encoding;
+  if (!bytes) {
+    out += "null";
+  } else if (const Result<Json> parsed =
+                 is_json ? serde::parse_exact(as_text(*bytes)) : ErrorCode::parse_error;
+             parsed.ok()) {
+    out += serde::dump_exact(*parsed);
+    if (parsed->is_string() || parsed->is_null()) encoding = "json";
   } else if (is_utf8(*bytes)) {
-    object[field] = std::string(as_text(*bytes));
+    append_json_string(as_text(*bytes), out);
   } else {
-    object[field] = security::to_base64(*bytes);
-    object[field + "_encoding"] = "base64";
+    append_json_string(security::to_base64(*bytes), out);
+    encoding = "base64";
   }
+  if (!encoding.empty()) fmt::format_to(std::back_inserter(out), R"(,"{}_encoding":"{}")", field, encoding);
 }
 
 Error not_a_record(const std::string& why) {
@@ -81,24 +85,29 @@ Status check_record_fields(const Json& object, const char* what, const std::vect
 
 }  // namespace
 
-Json json_of_record(const client::ConsumedRecord& record, const JsonParts& embedded) {
+void append_record_json(const client::ConsumedRecord& record, const JsonParts& embedded, std::string& out) {
   const bool has_append_time = record.timestamp_type == record::TimestampType::log_append_time;
-  Json object{{"topic", record.topic},
-              {"partition", record.partition},
-              {"offset", record.offset},
-              {"timestamp_ms", record.timestamp_ms},
-              {"timestamp_type", has_append_time ? "log_append_time" : "create_time"}};
-  put_bytes(object, "key", record.key, embedded.key);
-  put_bytes(object, "value", record.value, embedded.value);
-  Json& headers = object["headers"] = Json::array();
+  append_json_string(record.topic, out += R"({"topic":)");
+  fmt::format_to(std::back_inserter(out),
+                 R"(,"partition":{},"offset":{},"timestamp_ms":{},"timestamp_type":"{}",)", record.partition,
+                 record.offset, record.timestamp_ms, has_append_time ? "log_append_time" : "create_time");
+  put_bytes("key", record.key, embedded.key, out);
+  put_bytes("value", record.value, embedded.value, out += ',');
+  out += R"(,"headers":[)";
   for (const auto& [key, value] : record.headers) {
-    Json& header = headers.emplace_back(Json::object());
-    put_bytes(header, "key", to_bytes(key));
-    put_bytes(header, "value", value);
+    put_bytes("key", as_bytes(key), false, out += out.back() == '[' ? "{" : ",{");
+    put_bytes("value", value, false, out += ',');
+    out += '}';
   }
-  for (const auto& [field, text] : embedded.origin) object[field] = text;
-  if (embedded.inexact) object["inexact"] = true;
-  return object;
+  out += ']';
+  for (const auto& [field, text] : embedded.origin) put_bytes(field, as_bytes(text), false, out += ',');
+  out += embedded.inexact ? R"(,"inexact":true})" : "}";
+}
+
+Json json_of_record(const client::ConsumedRecord& record) {
+  std::string text;
+  append_record_json(record, {}, text);
+  return Json::parse(text);
 }
 
 Result<client::ProducerRecord> JsonLineReader::read(const Json& object) {

@@ -21,7 +21,9 @@ struct JsonParts {
 
 /// Bytes that are not valid UTF-8 are written in base64, with "key_encoding" or "value_encoding" set. An embedded
 /// string or null has the encoding "json".
-serde::Json json_of_record(const client::ConsumedRecord& record, const JsonParts& embedded = {});
+void append_record_json(const client::ConsumedRecord& record, const JsonParts& embedded, std::string& out);
+/// The same as a document, without embedded parts.
+serde::Json json_of_record(const client::ConsumedRecord& record);
 
 /// Reads the lines for one topic. For one thread.
 class JsonLineReader {
