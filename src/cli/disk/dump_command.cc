@@ -31,6 +31,7 @@ namespace {
 
 constexpr size_t kSmallFileMax = 256 << 20;  // all files but segments are read at once
 constexpr size_t kInflatedMax = 256 << 20;
+constexpr size_t kWriteBytes = 64 << 10;
 
 enum class Decode : uint8_t { none, offsets, transactions, shares, metadata };
 
@@ -40,7 +41,7 @@ struct DumpJob {
   Output output = Output::text;
   bool records = false;
   Decode decode = Decode::none;
-  std::string& out;
+  const DumpWriter& write;
   std::vector<std::string>& problems;
 
   void problem(const std::string& what) const { problems.push_back(path + ": " + what); }
@@ -57,22 +58,19 @@ log::PartitionName partition_of(const std::string& path) {
   return name ? *name : log::PartitionName{"", PartitionId(0), false};
 }
 
-void put_file(const DumpJob& job, const char* kind, Json content, const std::string& text) {
-  if (job.output == Output::text) {
-    job.out += fmt::format("{} ({})\n{}", job.path, kind, text);
-    return;
-  }
+std::string file_text(const DumpJob& job, const char* kind, Json content, const std::string& text) {
+  if (job.output == Output::text) return fmt::format("{} ({})\n{}", job.path, kind, text);
   Json j = Json::object();
   j["path"] = job.path;
   j["kind"] = kind;
-  for (auto& [field, value] : content.items()) j[field] = value;
-  job.out += render_json_line(j);
+  for (auto& [field, value] : content.items()) j[field] = std::move(value);
+  return render_json_line(j);
 }
 
 void put_table(const DumpJob& job, const char* kind, const Table& table) {
   Json content = Json::object();
   content["entries"] = json_of(table);
-  put_file(job, kind, std::move(content), table.text());
+  job.write(file_text(job, kind, std::move(content), table.text()));
 }
 
 std::string flags_of(const log::BatchHeader& h) {
@@ -92,8 +90,7 @@ std::string codec_of(const log::BatchHeader& h) {
   return bits > 4 ? std::to_string(bits) : std::string(record::codec_name(static_cast<record::Codec>(bits)));
 }
 
-Json record_object(const DumpJob& job, const record::OpenedBatch& opened, const record::Record& r) {
-  const bool decoded = job.decode != Decode::none && !opened.batch().is_control();
+Json internal_record(const DumpJob& job, const record::OpenedBatch& opened, const record::Record& r) {
   Json j = Json::object();
   j["offset"] = opened.offset_of(r).v;
   j["timestamp_ms"] = opened.timestamp_of(r);
@@ -105,15 +102,18 @@ Json record_object(const DumpJob& job, const record::OpenedBatch& opened, const 
     j["coordinator_epoch"] = marker->coordinator_epoch;
     return j;
   }
-  if (decoded) {
-    const Json what = job.decode == Decode::offsets    ? decode_offsets_record(r.key, r.value)
-                      : job.decode == Decode::shares   ? decode_share_record(r.key, r.value)
-                      : job.decode == Decode::metadata ? decode_metadata_entry(r.key, r.value)
-                                                       : decode_transaction_record(r.key, r.value);
-    for (const auto& [field, value] : what.items()) j[field] = value;
-    return j;
-  }
-  const log::PartitionName partition = partition_of(job.path);
+  const Json what = job.decode == Decode::offsets    ? decode_offsets_record(r.key, r.value)
+                    : job.decode == Decode::shares   ? decode_share_record(r.key, r.value)
+                    : job.decode == Decode::metadata ? decode_metadata_entry(r.key, r.value)
+                                                     : decode_transaction_record(r.key, r.value);
+  for (const auto& [field, value] : what.items()) j[field] = value;
+  return j;
+}
+
+std::string record_line(const DumpJob& job, const log::PartitionName& partition,
+                        const record::OpenedBatch& opened, const record::Record& r) {
+  if (opened.batch().is_control() ? record::read_marker(opened.batch()).ok() : job.decode != Decode::none)
+    return render_json_line(internal_record(job, opened, r));
   client::ConsumedRecord copy;
   copy.topic = partition.topic;
   copy.partition = partition.partition.v;
@@ -126,25 +126,44 @@ Json record_object(const DumpJob& job, const record::OpenedBatch& opened, const 
     copy.headers.emplace_back(std::string(as_text(h.key)),
                               h.value ? std::optional<Bytes>(to_bytes(*h.value)) : std::nullopt);
   }
-  return Json::parse(record_json(copy));
+  return record_json(copy);
 }
 
-void put_records(const DumpJob& job, const log::DumpedBatch& batch, record::Codecs& codecs, Json& list) {
-  const auto at = [&](const Error& e) {
-    job.problem(fmt::format("batch at offset {}: {}", batch.header.base_offset.v, e.message));
-  };
-  const auto view = record::BatchView::parse(batch.bytes);
-  if (!view.ok()) return at(view.error());
-  const auto opened = record::OpenedBatch::open(*view, codecs, kInflatedMax);
-  if (!opened.ok()) return at(opened.error());
-  record::RecordReader reader = opened->reader();
-  record::Record r;
-  while (true) {
-    const Result<bool> more = reader.next(r);
-    if (!more.ok()) return at(more.error());
-    if (!*more) return;
-    list.push_back(record_object(job, *opened, r));
+Status for_each_record(ByteView batch, record::Codecs& codecs,
+                       const std::function<void(const record::OpenedBatch&, const record::Record&)>& each) {
+  TRY_ASSIGN(const record::BatchView view, record::BatchView::parse(batch));
+  TRY_ASSIGN(const record::OpenedBatch opened, record::OpenedBatch::open(view, codecs, kInflatedMax));
+  record::RecordReader reader = opened.reader();
+  for (record::Record r;;) {
+    TRY_ASSIGN(const bool more, reader.next(r));
+    if (!more) return {};
+    each(opened, r);
   }
+}
+
+/// Reads the first `batches` batches again, because a segment's records may not fit into memory. For JSON they are
+/// the items of an array.
+Status put_records(const DumpJob& job, uint64_t batches) {
+  const log::PartitionName partition = partition_of(job.path);
+  record::Codecs codecs;
+  std::string text;
+  bool is_first = true;
+  const auto put = [&](const record::OpenedBatch& opened, const record::Record& r) {
+    const bool is_item = job.output != Output::text;
+    if (is_item && !std::exchange(is_first, false)) text += ',';
+    text += record_line(job, partition, opened, r);
+    if (is_item) text.pop_back();
+    if (text.size() >= kWriteBytes) job.write(std::exchange(text, {}));
+  };
+  uint64_t seen = 0;
+  const auto dumped = log::dump_segment(job.disk, job.path, [&](const log::DumpedBatch& b) {
+    if (++seen > batches || !b.crc_matches) return;
+    if (const Status read = for_each_record(b.bytes, codecs, put); !read.ok())
+      job.problem(fmt::format("batch at offset {}: {}", b.header.base_offset.v, read.error().message));
+  });
+  job.write(text);
+  TRY(dumped);
+  return {};
 }
 
 Status dump_log(const DumpJob& job) {
@@ -161,8 +180,6 @@ Status dump_log(const DumpJob& job) {
                {"max_timestamp_ms", "MAX TIMESTAMP"},
                {"flags", "FLAGS"},
                {"crc_ok", "CRC OK"}});
-  record::Codecs codecs;
-  Json records = Json::array();
   const auto dumped = log::dump_segment(job.disk, job.path, [&](const log::DumpedBatch& b) {
     const log::BatchHeader& h = b.header;
     const std::string flags = flags_of(h);
@@ -172,7 +189,6 @@ Status dump_log(const DumpJob& job) {
                h.has_producer() ? Cell(int64_t{h.producer_epoch.v}) : Cell(),
                h.base_sequence >= 0 ? Cell(int64_t{h.base_sequence}) : Cell(), h.max_timestamp,
                flags.empty() ? Cell() : Cell(flags), b.crc_matches});
-    if (job.records && b.crc_matches) put_records(job, b, codecs, records);
   });
   if (!dumped.ok()) return dumped.error();
   for (const std::string& p : dumped->problems) job.problems.push_back(p);
@@ -191,13 +207,14 @@ Status dump_log(const DumpJob& job) {
            ? fmt::format("the last {}\n", counted(dumped->zero_bytes, "byte is zero", "bytes are zeros"))
            : "") +
       table.text();
-  content["batches"] = json_of(table);
-  if (job.records) {
-    for (const Json& r : records) text += render_json_line(r);
-    content["records"] = std::move(records);
-  }
-  put_file(job, "segment", std::move(content), text);
-  return {};
+  if (job.output != Output::text) content["batches"] = json_of(table);
+  std::string head = file_text(job, "segment", std::move(content), text);
+  const bool nests = job.records && job.output != Output::text;
+  if (nests) head.replace(head.rfind('}'), head.npos, R"(,"records":[)");
+  job.write(head);
+  Status put = job.records ? put_records(job, table.rows().size()) : Status();
+  if (nests) job.write("]}\n");
+  return put;
 }
 
 /// An index file in use may be longer than its content: zeros at the end are free space, not entries.
@@ -352,13 +369,13 @@ Result<Decode> decode_of(const Dump& options, const std::string& path) {
 }  // namespace
 
 Status dump_path(io::Disk& disk, const std::string& path, const Dump& options, Output output,
-                 std::string& out, std::vector<std::string>& problems) {
+                 const DumpWriter& write, std::vector<std::string>& problems) {
   const auto entries = disk.list(path);
   if (entries.ok()) {
     size_t dumped = 0;
     for (const io::DirectoryEntry& e : *entries) {
       if (e.is_directory) continue;
-      const Status s = dump_path(disk, io::join_path(path, e.name), options, output, out, problems);
+      const Status s = dump_path(disk, io::join_path(path, e.name), options, output, write, problems);
       if (s.ok()) {
         ++dumped;
       } else if (s.code() != ErrorCode::invalid_argument) {
@@ -370,7 +387,7 @@ Status dump_path(io::Disk& disk, const std::string& path, const Dump& options, O
   }
   if (!disk.exists(path)) return Error(ErrorCode::not_found, "no such file or directory: " + path);
   TRY_ASSIGN(const Decode decode, decode_of(options, path));
-  const DumpJob job{disk, path, output, options.records, decode, out, problems};
+  const DumpJob job{disk, path, output, options.records, decode, write, problems};
   const std::string name = base_name(path);
   bool known = false;
   TRY(dump_small(job, name, known));
@@ -387,10 +404,13 @@ Result<ExitCode> execute(const Dump& options, const CommandContext& context) {
   io::PosixDisk disk({.descriptors_max = 16, .threads = 1});
   ExitCode code = ExitCode::ok;
   for (const std::string& path : options.paths) {
-    std::string out;
+    Status printed;
+    const auto write = [&](std::string_view text) {
+      if (printed.ok()) printed = print(text);
+    };
     std::vector<std::string> problems;
-    const Status s = dump_path(disk, path, options, context.output, out, problems);
-    TRY(print(out));
+    const Status s = dump_path(disk, path, options, context.output, write, problems);
+    TRY(printed);
     for (const std::string& p : problems) complain(p);
     if (!problems.empty() && code == ExitCode::ok) code = ExitCode::failed;
     if (!s.ok()) report_failure(s.error(), code);

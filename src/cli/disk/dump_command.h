@@ -2,6 +2,7 @@
 // continues after damage.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -18,9 +19,11 @@ struct Dump {
 
 /// Exit code `failed` if anything was damaged.
 Result<ExitCode> execute(const Dump& options, const CommandContext& context);
-/// Dumps one path: the content is appended to `out`, problems to `problems`. Errors: not_found, io_error,
+/// Takes the text that has been made so far.
+using DumpWriter = std::function<void(std::string_view)>;
+/// Dumps one path: the content goes to `write`, problems to `problems`. Errors: not_found, io_error,
 /// invalid_argument (not a kind of file that belongs in a data directory).
 Status dump_path(io::Disk& disk, const std::string& path, const Dump& options, Output output,
-                 std::string& out, std::vector<std::string>& problems);
+                 const DumpWriter& write, std::vector<std::string>& problems);
 
 }  // namespace millrace::cli

@@ -132,7 +132,7 @@ struct DumpRig {
   Status dump(const std::string& path, Dump options = {}, Output output = Output::json) {
     out.clear();
     problems.clear();
-    return dump_path(disk, path, options, output, out, problems);
+    return dump_path(disk, path, options, output, [this](std::string_view text) { out += text; }, problems);
   }
   Json json() const { return Json::parse(out); }
 };
