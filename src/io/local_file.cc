@@ -13,30 +13,28 @@
 namespace millrace::io {
 namespace {
 
-constexpr size_t kLocalFileBytesMax = size_t{1} << 20;
-
-Result<std::string> read_regular_file(int descriptor, const std::string& path) {
+Result<std::string> read_regular_file(int descriptor, const std::string& path, size_t mib_max) {
   struct stat facts{};
   if (::fstat(descriptor, &facts) != 0 || !S_ISREG(facts.st_mode))
     return Error(ErrorCode::io_error, path + " is not a regular file");
   std::string content;
-  while (content.size() <= kLocalFileBytesMax) {
+  while (content.size() <= mib_max << 20) {
     char piece[8192];
     const ssize_t got = ::read(descriptor, piece, sizeof(piece));
     if (got == 0) return content;
     if (got < 0 && errno != EINTR) return posix_error(errno, "cannot read", path);
     if (got > 0) content.append(piece, static_cast<size_t>(got));
   }
-  return Error(ErrorCode::limit_exceeded, path + " is larger than 1 MiB");
+  return Error(ErrorCode::limit_exceeded, path + " is larger than " + std::to_string(mib_max) + " MiB");
 }
 
 }  // namespace
 
-Result<std::string> read_local_file(const std::string& path) {
+Result<std::string> read_local_file_up_to(const std::string& path, size_t mib_max) {
   // Without O_NONBLOCK, opening a named pipe would wait for a writer.
   const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
   if (descriptor < 0) return posix_error(errno, "cannot open", path);
-  Result<std::string> content = read_regular_file(descriptor, path);
+  Result<std::string> content = read_regular_file(descriptor, path, mib_max);
   ::close(descriptor);
   return content;
 }

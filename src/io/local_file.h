@@ -7,8 +7,12 @@
 
 namespace millrace::io {
 
-/// The content of a regular file of at most 1 MiB. Errors name the path: not_found, limit_exceeded, io_error.
-Result<std::string> read_local_file(const std::string& path);
+/// The content of a regular file. Errors name the path: not_found, limit_exceeded, io_error.
+Result<std::string> read_local_file_up_to(const std::string& path, size_t mib_max);
+/// The same, for at most 1 MiB.
+inline Result<std::string> read_local_file(const std::string& path) {
+  return read_local_file_up_to(path, 1);
+}
 
 /// Makes a file, or the entries of a directory, durable. Succeeds on the network file systems that cannot sync
 /// a directory, because nothing better can be done there. Errors: those of posix_error().

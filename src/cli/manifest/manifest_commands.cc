@@ -25,7 +25,8 @@ constexpr ManifestSection kManifestSections[] = {
     {"schemas", export_schemas, plan_schemas}, {"connectors", export_connectors, plan_connectors}};
 
 Result<Json> read_manifest(const ApplyManifest& options) {
-  TRY_ASSIGN(const std::string text, io::read_text_file(options.file));
+  constexpr size_t kManifestMibMax = 16;
+  TRY_ASSIGN(const std::string text, io::read_text_file(options.file, kManifestMibMax));
   TRY_ASSIGN(Json manifest, parse_yaml(text));
   // As in compose files, such sections hold anchors.
   for (auto section = manifest.begin(); manifest.is_object() && section != manifest.end();)

@@ -56,13 +56,15 @@ Result<Json> read_yaml_node(yaml_document_t& document, int id, int depth, size_t
     return list;
   }
   Json object = Json::object();
+  std::set<std::string> names;  // a lookup in the object is linear
   for (const yaml_node_pair_t& pair : std::span(node.data.mapping.pairs.start, node.data.mapping.pairs.top)) {
     TRY_ASSIGN(const Json key, read_yaml_node(document, pair.key, depth + 1, bytes));
     const yaml_mark_t& at = yaml_document_get_node(&document, pair.key)->start_mark;
     if (!key.is_string()) return yaml_error(at, "a key must be a text");
     const std::string name = key.get<std::string>();
-    if (object.contains(name)) return yaml_error(at, fmt::format("the key {} is repeated", name));
-    TRY_ASSIGN(object[name], read_yaml_node(document, pair.value, depth + 1, bytes));
+    if (!names.insert(name).second) return yaml_error(at, fmt::format("the key {} is repeated", name));
+    TRY_ASSIGN(Json value, read_yaml_node(document, pair.value, depth + 1, bytes));
+    object.get_ref<Json::object_t&>().emplace_back(name, std::move(value));
   }
   if (!object.contains("<<")) return object;
   // YAML's merge key: the mapping's own fields win, and then those that are merged first.

@@ -123,3 +123,9 @@ def test_the_first_acl_does_not_lock_the_caller_out(folder):
         acls = [{"principal": f"User:{name}", "resource_type": "cluster", "operations": ["all"]} for name in ("A", "ANONYMOUS")]
         apply(node, {"acls": acls})
         apply(node, {"acls": acls}, says=MATCHES)
+
+
+def test_the_size_of_a_file(node):
+    comments = "# " + "x" * 1021 + "\n"
+    apply(node, comments * 3000 + "topics:\n  large: {partitions: 1}\n", says="large")
+    apply(node, comments * 17_000 + "topics: {}\n", code=USAGE, says="16 MiB")
