@@ -402,7 +402,7 @@ def test_stores_of_keytool(pki):
                 "-XX:TieredStopAtLevel=1",
                 "-cp",
                 f"{ROOT}/build/zoo/java/tools/*",
-                "kafka.admin.ConfigCommand",
+                "org.apache.kafka.tools.ConfigCommand",
                 "--bootstrap-server",
                 f"localhost:{broker.ports['a']}",
                 "--alter",

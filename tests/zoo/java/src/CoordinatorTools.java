@@ -114,7 +114,7 @@ final class CoordinatorTools {
     String topic = Tools.create("share", 1);
     String groups = "consumer.group.ShareGroupCommand";
     String both = " --group " + topic + " --topic " + topic;
-    Tools.tool("kafka.admin.ConfigCommand", "", "--alter", "--group", topic, "--add-config", "share.auto.offset.reset=earliest");
+    Tools.tool(Tools.TOOLS + "ConfigCommand", "", "--alter", "--group", topic, "--add-config", "share.auto.offset.reset=earliest");
     Tools.send(topic, "one\n");
     Zoo.expectEqual(readShared(both + " --release"), "one\n", "first delivery");
     Zoo.expectEqual(readShared(both + " --reject"), "one\n", "delivery after the release");

@@ -8,7 +8,7 @@ import java.util.regex.Matcher;
  */
 public final class SecurityTools {
   private static final String ACLS = Tools.TOOLS + "AclCommand";
-  private static final String CONFIGS = "kafka.admin.ConfigCommand";
+  private static final String CONFIGS = Tools.TOOLS + "ConfigCommand";
   private static final String TOKENS = Tools.TOOLS + "DelegationTokenCommand";
   private static String bootstrap;
   private static String admin;

@@ -248,7 +248,7 @@ public final class Tools {
   private static Output configs(String topic, String... arguments) throws Exception {
     List<String> all = new ArrayList<>(List.of("--entity-type", "topics", "--entity-name", topic));
     all.addAll(List.of(arguments));
-    return tool("kafka.admin.ConfigCommand", "", all.toArray(new String[0]));
+    return tool(TOOLS + "ConfigCommand", "", all.toArray(new String[0]));
   }
 
   private static String describeConfigs() throws Exception {
@@ -302,7 +302,7 @@ public final class Tools {
   }
 
   private static String errorUnknownTopic() throws Exception {
-    return call("kafka.admin.ConfigCommand", "", "--bootstrap-server", zoo.bootstrap, "--entity-type", "topics", "--entity-name",
+    return call(TOOLS + "ConfigCommand", "", "--bootstrap-server", zoo.bootstrap, "--entity-type", "topics", "--entity-name",
         zoo.name("nowhere"), "--alter", "--add-config", "retention.ms=1234567").want("[^\n]*UnknownTopicOrPartitionException[^\n]*").group();
   }
 
