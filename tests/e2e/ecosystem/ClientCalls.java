@@ -86,7 +86,8 @@ public class ClientCalls {
 
     static void flattenGetter(String path, Object value, Method getter, Map<String, String> out) throws Exception {
         if (getter.getParameterCount() > 0 || Modifier.isStatic(getter.getModifiers()) || getter.getReturnType() == void.class
-            || Set.of("getClass", "hashCode", "toString", "iterator", "spliterator").contains(getter.getName())) return;
+            || Set.of("getClass", "hashCode", "toString", "iterator", "spliterator", "nodeApiVersions").contains(getter.getName())) return;
+        if (path.contains("/" + getter.getName() + "/" + getter.getName())) return;  // it gives another object of its own class
         Map<String, String> found = new TreeMap<>();
         try {
             getter.setAccessible(true);
@@ -519,6 +520,7 @@ public class ClientCalls {
         step("addRaftVoter to another cluster", () -> admin.addRaftVoter(2, NO_ID, endpoints, new AddRaftVoterOptions().setClusterId(Optional.of("other"))));
         step("removeRaftVoter", () -> admin.removeRaftVoter(2, NO_ID));
         step("unregisterBroker", () -> admin.unregisterBroker(9));
+        step("unregisterController of a voter", () -> admin.unregisterController(1));
         for (ElectionType type : ElectionType.values()) {
             step("electLeaders " + type, () -> admin.electLeaders(type, Set.of(P0, NO_PARTITION, NO_TOPIC)).partitions());
             step("electLeaders everywhere " + type, () -> admin.electLeaders(type, null));

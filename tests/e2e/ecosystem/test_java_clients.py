@@ -1,4 +1,4 @@
-"""Every public method of Java's Admin, Producer, Consumer and ShareConsumer 4.3.1 (ClientCalls.java) is called on Millrace and on
+"""Every public method of Java's Admin, Producer, Consumer and ShareConsumer 4.4.0 (ClientCalls.java) is called on Millrace and on
 Apache Kafka, and the outcomes are compared. So are the errors for requests with a null or an empty value in each nullable
 field. MEANT lists the differences that are meant; any other difference fails, and so does an entry that is no longer needed.
 """
@@ -34,10 +34,10 @@ MEANT = [
     ),
     (r"createTopics validateOnly/id", "no id", "id", "Kafka invents an id for the topic that it does not create"),
     (
-        rf"{TOPIC_KEY}(backup\.enable|confluent\..*|durability|validation|errors\.deadletterqueue\..*)/.*",
+        rf"{TOPIC_KEY}(backup\.enable|confluent\..*|durability|validation|message\.deliver\.at\.enable)/.*",
         ".*",
         "-",
-        "keys that Kafka 4.3.1 lacks",
+        "keys that Kafka 4.4.0 lacks",
     ),
     (
         rf"{TOPIC_KEY}min.insync.replicas/(isDefault|source|synonyms/1/.*)",
@@ -52,7 +52,25 @@ MEANT = [
         ".*",
         "these features cannot be switched off or lowered",
     ),
-    (r"describeFeatures/.*/supportedFeatures/share.version/maxVersion", "2", "1", "dead letter topics, as in Kafka 4.4"),
+    (
+        r"describeFeatures/.*/finalizedFeatures/(metadata|share).version/.*",
+        "30|1",
+        "33|2",
+        "a cluster begins with the levels of Kafka 4.3",
+    ),
+    (
+        rf"{TOPIC_KEY}errors.deadletterqueue.group.enable/isReadOnly",
+        "true",
+        "false",
+        "MirrorMaker must not copy it to an older Kafka",
+    ),
+    (r"describeStreamsGroups/.*/targetAssignmentEpoch", "1", "3", "Millrace calculates no assignment for an empty group"),
+    (
+        r"StreamsGroupTopologyDescriptionUpdate with .*",
+        r"\[25\]",
+        r"\[35\]",
+        "Kafka needs a plug-in for it (docs/guides/streams.md)",
+    ),
     (
         r"CreateDelegationToken with null OwnerPrincipalType|Metadata with null Topics.Name",
         ".*",
@@ -225,17 +243,15 @@ def compare(ours, theirs):
     for name, outcomes in ("Millrace", ours), ("Kafka", theirs):
         assert outcomes.get("unfinished") is None, f"{name}: all steps ran"
         assert outcomes["not called"] == "[]", f"{name}: all {outcomes['called']} methods were called"
-    needed, steps = set(), {}
+    needed, differences = set(), []
     for path in sorted(ours.keys() | theirs.keys()):
         found = path, ours.get(path, "-"), theirs.get(path, "-")
         print("#", *found, sep="\t")
         meant = {entry for entry in MEANT if found[1] != found[2] and all(map(re.fullmatch, entry, found))}
         needed |= meant
-        differences = steps.setdefault(path.partition("/")[0], [])
         if found[1] != found[2] and not meant:
             differences.append("\n  {}: Millrace {}, Kafka {}".format(*found))
-    for step, differences in steps.items():
-        assert not differences, f"{step}: {''.join(differences)}"
+    assert not differences, "".join(differences)
     assert [entry for entry in MEANT if entry not in needed] == [], "every difference in MEANT exists"
     print(f"# {len(ours)} outcomes")
 
@@ -265,7 +281,9 @@ def test_every_method_has_the_outcome_that_it_has_on_kafka(folder):
                 check=True,
             )
             ports = millrace.port, kafka.port
-            ours, theirs = pool.map(java_outcomes, [folder] * 2, sides, ports, sasl_ports, dirs)
+            runs = [pool.submit(java_outcomes, folder, *side) for side in zip(sides, ports, sasl_ports, dirs)]
+            concurrent.futures.wait(runs)  # a client whose broker is killed after the other's failure would never end
+            ours, theirs = (run.result() for run in runs)
             offered = [highest_versions(port) for port in ports]
             versions = {
                 name: min(each[api.key] for each in offered)

@@ -4,21 +4,18 @@ brokers are killed.
 
 import collections
 import json
-import pathlib
 import random
 import re
-import subprocess
 import time
 
 import pytest
 
-from lib import zoo
 from lib.harness import Connection, poll_until
 from lib.mirrors import Mirror
 from lib.peers.apache_kafka import Kafka
-from lib.peers.java_programs import JARS, Program, Reader, send
+from lib.peers.java_programs import Reader, send
+from lib.peers.streams_programs import Jvm, compile_into, counts_are_exact
 
-TOOLS = f"{zoo.BUILD}/java/tools/*"
 SETTINGS = [
     "group.streams.initial.rebalance.delay.ms=500",
     "group.streams.num.standby.replicas=1",
@@ -31,68 +28,15 @@ SETTINGS = [
 pytestmark = [pytest.mark.kafka, pytest.mark.clients("java-tools"), pytest.mark.timeout(900), pytest.mark.settings(*SETTINGS)]
 
 
-class Jvm(Program):
-    """StreamsPrograms.java."""
-
-    def __init__(self, cluster, name):
-        super().__init__(cluster.folder, name, "StreamsPrograms", classes=f"{TOOLS}:{cluster.folder}/classes")
-        self.servers = cluster.servers
-
-    def command(self, *words):
-        """What the JVM printed until the command was done."""
-        before = len(self.log())
-        self.process.stdin.write(" ".join(words).encode() + b"\n")
-        self.process.stdin.flush()
-        if not poll_until(lambda: "done\n" in self.log()[before:], 90):
-            raise RuntimeError(f"{words} does not end: {self.log()[-1500:]}")
-        return self.log()[before:]
-
-    def start(self, name, topology, application, protocol, *settings):
-        # Without a cache every input record has its own output record.
-        self.command(
-            "start",
-            name,
-            topology,
-            f"application.id={application}",
-            f"group.protocol={protocol}",
-            f"client.id={name}",
-            f"bootstrap.servers={self.servers}",
-            f"state.dir={self.folder}/state/{name}",
-            "commit.interval.ms=200",
-            "statestore.cache.max.bytes=0",
-            f"application.server={name}:1",
-            *settings,
-        )
-
-    def reaches(self, name, state):
-        return poll_until(lambda: re.findall(rf"^{name} is (\w+)", self.log(), re.M)[-1:] == [state], 60, 0.1)
-
-    def tool(self, *arguments):
-        return self.command("tool", "--bootstrap-server", self.servers, *arguments)
-
-
 @pytest.fixture
 def classes(folder):
-    source = pathlib.Path(__file__).with_name("StreamsPrograms.java")
-    subprocess.run(
-        ["javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", f"{JARS}/*:{TOOLS}", "-d", folder / "classes", source],
-        check=True,
-    )
+    compile_into(folder)
 
 
 @pytest.fixture
 def jvm(cluster, classes):
     with Jvm(cluster, "jvm") as started:
         yield started
-
-
-def counts_are_exact(what, reader, words):
-    """The counts of a word that occurs n times must be 1, 2, ..., n."""
-    found = collections.defaultdict(list)
-    for word, count in reader.until(lambda records: len(records) >= len(words), 120):
-        found[word].append(int(count))
-    wanted = {word: list(range(1, n + 1)) for word, n in collections.Counter(words).items()}
-    assert found == wanted, f"{what}: {len(reader.records)} records for {len(words)} words"
 
 
 def test_an_application_moves_from_kafka_with_its_state(folder, cluster, jvm):
@@ -141,6 +85,7 @@ def test_releases(cluster, jvm):
             ("--state", r"app .* Stable +1"),
             ("--members", r"ACTIVE: 0:\[0, ?1\]; 1:\[0, ?1\]"),
             ("--offsets", r"app +app-sentences +1 "),
+            ("--topology", r"Sink: .*app-counted"),
         ):
             said = jvm.tool("--describe", "--group", "app", option)
             assert re.search(expected, said), f"kafka-streams-groups --describe {option}: {said}"
@@ -162,6 +107,24 @@ def test_releases(cluster, jvm):
         "app-initials",
         "app-sentences",
     ], "the internal topics are deleted with the group"
+
+
+def test_a_static_member_is_restarted_without_a_rebalance(cluster, jvm):
+    def group_epoch():
+        return re.search(r"Stable +(\d+)", jvm.tool("--describe", "--group", "app", "--state", "--verbose")).group(1)
+
+    for topic in "sentences", "counted":
+        cluster.create(f"app-{topic}", 2)
+    words, epochs = [], set()
+    with Reader(cluster, "app-counted") as reader:
+        for _ in range(2):
+            jvm.start("host", "words", "app", "streams", "group.instance.id=host-1", "processing.guarantee=exactly_once_v2")
+            send(cluster, "app-sentences", [(str(i), "ant bee") for i in range(20)])
+            words.extend(["ant", "bee"] * 20)
+            counts_are_exact(jvm.log()[-1500:], reader, words)
+            epochs.add(group_epoch())
+            jvm.command("stop", "host")
+    assert len(epochs) == 1
 
 
 def exactly_once(cluster, jvms, protocol, rounds, records, new_jvm=None):

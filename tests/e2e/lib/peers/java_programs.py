@@ -18,17 +18,17 @@ LOG4J = """<?xml version="1.0" encoding="UTF-8"?>
 class Program:
     """A Java program of the platform, with its output in a file."""
 
-    def __init__(self, folder, name, *command, classes=""):
+    def __init__(self, folder, name, *command, classes="", jars=JARS, heap="400m"):
         self.folder, self.log_path = folder, folder / f"{name}.log"
         (folder / "log4j2.xml").write_text(LOG4J)
         java = [
             "java",
             "-XX:TieredStopAtLevel=1",
             "-XX:+UseSerialGC",
-            "-Xmx400m",
+            f"-Xmx{heap}",
             f"-Dlog4j2.configurationFile={folder}/log4j2.xml",
             "-cp",
-            f"{JARS}/*:{classes}",
+            f"{jars}/*:{classes}",
         ]
         with self.log_path.open("ab") as log:
             self.process = subprocess.Popen(
@@ -65,6 +65,7 @@ def send(broker, topic, records):
     # The partitions that Java's clients choose: Streams joins by them.
     producer = Producer(
         {"bootstrap.servers": servers(broker), "partitioner": "murmur2_random", "enable.idempotence": True, "log_level": 0}
+        | getattr(broker, "login", {})
     )
     for key, value in records:
         producer.produce(topic, value, key)
@@ -75,7 +76,7 @@ def send(broker, topic, records):
 class Reader:
     """All committed records of a topic so far, as (key, value)."""
 
-    def __init__(self, broker, topic):
+    def __init__(self, broker, topic, settings=None):
         self.consumer = Consumer(
             {
                 "bootstrap.servers": servers(broker),
@@ -85,6 +86,8 @@ class Reader:
                 "allow.auto.create.topics": False,
                 "topic.metadata.refresh.interval.ms": 500,
                 "log_level": 0,
+                **getattr(broker, "login", {}),
+                **(settings or {}),
             }
         )
         self.consumer.subscribe([topic])

@@ -1,7 +1,8 @@
-// Kafka Streams applications for kafka_streams.py, several in one JVM. Reads one command per line, and prints "done" after each:
+// Kafka Streams applications for streams_programs.py, several in one JVM. Reads one command per line, and prints "done" after each:
 //
-//   start NAME TOPOLOGY KEY=VALUE...   starts an instance; the names of its topics begin with its application.id
+//   start NAME TOPOLOGY KEY=VALUE...   starts an instance; the names of its topics begin with its application.id. The key "include" names a file
 //   close NAME                         the instance leaves its group
+//   stop NAME                          it stops in the default way, so a static member stays in its group
 //   hosts NAME WORD                    prints which instances have the count of a word, for interactive queries
 //   tool ARGUMENT...                   runs kafka-streams-groups
 import com.fasterxml.jackson.core.JsonProcessingException;
@@ -67,11 +68,12 @@ public class StreamsPrograms {
     }
   }
 
-  static KafkaStreams start(String[] command) {
+  static KafkaStreams start(String[] command) throws java.io.IOException {
     Properties settings = new Properties();
     settings.put(StreamsConfig.DEFAULT_KEY_SERDE_CLASS_CONFIG, Serdes.StringSerde.class);
     settings.put(StreamsConfig.DEFAULT_VALUE_SERDE_CLASS_CONFIG, Serdes.StringSerde.class);
     for (int i = 3; i < command.length; i++) settings.put(command[i].split("=")[0], command[i].split("=")[1]);
+    if (settings.remove("include") instanceof String file) settings.load(new java.io.FileReader(file));
     String prefix = settings.get(StreamsConfig.APPLICATION_ID_CONFIG) + "-";
     StreamsBuilder builder = new StreamsBuilder();
     switch (command[2]) {
@@ -95,6 +97,7 @@ public class StreamsPrograms {
         case "start" -> instances.put(command[1], start(command));
         case "close" -> instances.remove(command[1]).close(
             CloseOptions.timeout(Duration.ofSeconds(30)).withGroupMembershipOperation(CloseOptions.GroupMembershipOperation.LEAVE_GROUP));
+        case "stop" -> instances.remove(command[1]).close();
         case "hosts" -> {
           KeyQueryMetadata hosts = instances.get(command[1]).queryMetadataForKey("counts", command[2], Serdes.String().serializer());
           if (hosts != null) System.out.println("active " + hosts.activeHost().host() + ", standbys " + hosts.standbyHosts().size());
