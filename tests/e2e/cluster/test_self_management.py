@@ -186,6 +186,15 @@ def replicas(cluster):
     return {node["node"]: node["replicas"] for node in cluster.status()["nodes"]}
 
 
+@pytest.mark.faults
+def test_a_repeated_scale_removes_the_throttle_of_an_interrupted_one(cluster):
+    """This is what remains if the moves have ended after the interruption."""
+    assert cluster.create("t", 3, config={"follower.replication.throttled.replicas": "0:1"}) is None
+    run(cluster, "config set --broker 1 follower.replication.throttled.rate=500000")
+    run(cluster, "cluster scale 3 --throttle 500000")
+    assert "throttled" not in run(cluster, "config get --topic t") + run(cluster, "config get --broker 1")
+
+
 def test_scale(cluster):
     run(cluster, "topic create single --partitions 15 --replication-factor 1")
     for partition in range(15):
