@@ -283,6 +283,15 @@ def install_jars(name):
     once(name, [pom], target, lambda: copy_jars(pom, target / "lib"))
 
 
+def install_framework(name, main):
+    """Its jars go into BUILD / name / "lib", and the classes of its program into BUILD / name."""
+    need("javac")
+    pom, source, target = SOURCES / f"frameworks/{name}.xml", SOURCES / f"frameworks/{main}.java", BUILD / name
+    once(name, [pom], target, lambda: (shutil.rmtree(target, ignore_errors=True), copy_jars(pom, target / "lib")))
+    javac = ["javac", "-J-XX:TieredStopAtLevel=1", "-nowarn", "-proc:none", "-d", target, "-cp", f"{target}/lib/*", source]
+    once(f"javac-{name}", [pom, source], target / f"{main}.class", lambda: run(javac))
+
+
 def install_opensearch():
     java_home()
     install_conda("opensearch", "--no-deps")
@@ -367,6 +376,9 @@ INSTALLERS = {client.name: client.install for client in CLIENTS} | {
     "hdfs": lambda: install_jars("hdfs"),
     "kdc": lambda: install_debian("kdc", "krb5-kdc", "krb5-admin-server"),
     "kafka-3": lambda: install_jars("kafka-3"),
+    "flink": lambda: install_framework("flink", "FlinkJob"),
+    "spark": lambda: install_framework("spark", "SparkJob"),
+    "spring": lambda: install_framework("spring", "SpringApplication"),
     "sqlglot": lambda: install_wheels("sqlglot"),
     "iceberg": install_iceberg,
     "object-stores": lambda: install_conda("object-stores"),

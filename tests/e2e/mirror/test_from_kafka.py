@@ -141,10 +141,7 @@ def test_a_cluster_moves_under_kills(kafka, protocols, target):
     checked = {
         row["what"]: row["moves"] for row in json.loads(millrace("mirror", "check", "--source", kafka.servers, "--json").stdout)
     }
-    assert (checked["topic keyed"], checked["min.insync.replicas=2 of plain"]) == (
-        "yes",
-        "no",
-    ) and "unknown" not in checked.values()
+    assert checked["topic keyed"] == "yes" and not {"unknown", "blocks"} & set(checked.values()), checked
 
     mirror, stop = Mirror(target.servers), threading.Event()
     with concurrent.futures.ThreadPoolExecutor() as pool:

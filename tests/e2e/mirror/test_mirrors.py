@@ -9,8 +9,8 @@ from confluent_kafka import Consumer, Producer
 
 from lib.certificates import Authority
 from lib.clusters.cluster_under_test import Cluster, Loopback
-from lib.harness import Broker, assert_becomes, batch, eventually
-from lib.mirrors import ONE_PARTITION_EACH, Mirror, millrace
+from lib.harness import assert_becomes, batch, eventually
+from lib.mirrors import ONE_PARTITION_EACH, Mirror, Side, millrace
 from lib.protocol import authorization_rows as rights
 from lib.protocol import users
 from lib.protocol.messages import ask, found
@@ -18,20 +18,6 @@ from lib.services import Service
 from lib.tiering import EARLIEST, ON_REQUEST, TIERED, TieredBroker, await_local_start, offset, read, write
 
 POLICY_VIOLATION, CLUSTER_AUTHORIZATION_FAILED, INVALID_UPDATE_VERSION = 44, 31, 95
-
-
-class Side(Broker):
-    def __init__(self, folder, name, *settings):
-        super().__init__(folder, name, settings=[*ONE_PARTITION_EACH, *settings])
-        self.servers = f"127.0.0.1:{self.port}"
-
-    def tool(self, *words):
-        return millrace(*words, "-b", self.servers)
-
-    def delete_records(self, topic, before):
-        partitions = [{"PartitionIndex": 0, "Offset": before}]
-        answer = ask(self.connect(), "DeleteRecords", 2, TimeoutMs=5000, Topics=[{"Name": topic, "Partitions": partitions}])
-        assert list(found(answer, "LowWatermark")) == [before]
 
 
 @pytest.fixture
@@ -287,7 +273,7 @@ def test_a_damaged_copy_is_not_promoted_but_can_fail_over(source, target, mirror
     target.kill()  # the broker forgets the damage
     target.start()
     refused = mirror.attempt("promote", "--topics", "t", "--timeout", 10)
-    assert refused.returncode != 0 and "Topic 't' is stopped" in refused.stderr
+    assert refused.returncode != 0 and "t is stopped" in refused.stderr
     assert "first save any records that only this cluster has" in mirror.attempt("status").stderr
     mirror("resync", "--yes", "--topics", "t")
     mirror.await_copy("t")
@@ -448,12 +434,13 @@ def test_a_mirror_leaves_out_the_copies_of_its_own_cluster(source, target, mirro
 def test_nothing_is_copied_around_a_ring_of_three_clusters(folder, source, target):
     with Side(folder, "third").start() as third:
         first, second, last = Mirror(target.servers), Mirror(third.servers), Mirror(source.servers)
-        first("create", "--source", source.servers, "--acls")
-        second("create", "--source", target.servers, "--acls")
+        first("create", "--source", source.servers)
+        second("create", "--source", target.servers)
         assert "still copies the ACLs of this cluster" in last.attempt("create", "--source", third.servers, "--acls").stderr
         first("alter", "--no-acls")
         eventually(lambda: last.attempt("create", "--source", third.servers, "--acls").returncode == 0, 30, 0.5)
         assert "still copies the ACLs of this cluster" in first.attempt("alter", "--acls").stderr
+        assert [row["settings"] for row in json.loads(source.tool("mirror", "list", "--json").stdout)] == [False]
         second.await_copy("t")
         source.tool("topic", "delete", "t", "--yes").check_returncode()
         write(target.servers, "own", 1)
@@ -555,7 +542,8 @@ def test_a_source_with_tls(folder, target):
         assert "must have bootstrap.servers" in mirror.attempt("create", "--source", target.servers, "--secrets", "old").stderr
         mirror("create", "--source", source.servers, "--secrets", "old")
         mirror.await_copy("t")
-        unreachable = mirror.attempt("verify")
+        assert mirror("verify")[0]["equal_batches"] == 1, "the brokers read the source"
+        unreachable = mirror.attempt("verify", "--source", source.servers)
         assert unreachable.returncode == 3 and "--source-config sets TLS" in unreachable.stderr
         assert mirror("verify", "--source-config", secrets)[0]["equal_batches"] == 1
 
@@ -588,7 +576,7 @@ def test_logins_and_acls(folder, at_once):
     with Side(folder, "source", *secured) as source, Side(folder, "target", *secured) as target:
         old, new = users.session(source.start(), "admin"), users.session(target.start(), "admin")
         ann = users.session(target, "ann")
-        assert {ask(ann, "Mirror", 0, Action=action, Name="m")["ErrorCode"] for action in range(12)} == {
+        assert {ask(ann, "Mirror", 0, Action=action, Name="m")["ErrorCode"] for action in range(15)} == {
             CLUSTER_AUTHORIZATION_FAILED
         }
         login = [
@@ -607,7 +595,7 @@ def test_logins_and_acls(folder, at_once):
         assert old.commit_offset("g", "copied", 1) == 0
         checked = millrace("mirror", "check", "--source", source.servers, "--source-config", folder / "old.properties").stdout
         assert "user ann" in checked and "plug-ins" not in checked
-        mirror("create", "--source", source.servers, "--secrets", "old", "--acls")
+        mirror("create", "--source", source.servers, "--secrets", "old")
         eventually(lambda: ann.fetch("copied", 0)["records"], 30)
         assert_becomes(lambda: new.committed_offset("g", "copied"), (0, 1, ""), "the group's offset")
         ask(old, "DeleteAcls", 3, Filters=[users.ALL_ACLS])
@@ -629,7 +617,7 @@ def test_logins_and_acls(folder, at_once):
         mirror("failover", "--timeout", 60)
         ask(new, "DeleteAcls", 3, Filters=[users.ALL_ACLS])
         ask(new, "CreateAcls", 3, Creations=may_describe)
-        back("reverse", *way_back[:-1], *["--acls"] * at_once, "--yes")
+        back("reverse", *way_back[:-1], *["--no-acls"] * (not at_once), "--yes")
         if not at_once:
             back("alter", "--acls")
         assert_becomes(lambda: names(old), ["kafka-cluster"], "the ACLs on the way back")
@@ -650,22 +638,27 @@ def test_acls_that_cannot_be_copied_hold_back_the_promotion_but_not_the_offsets(
         ask(old, "CreateAcls", 3, Creations=[rights.acl(need) for need in (cluster, *others)])
         assert old.create_topic("t") == 0 == old.produce("t", batch([b"a"]))[0]
         mirror = Mirror(target.start().servers)
-        mirror("create", "--source", source.servers, "--secrets", "old", "--acls")
+        mirror("create", "--source", source.servers, "--secrets", "old", "--no-settings")
+        eventually(lambda: "does not enforce the copied ACLs" in mirror.attempt("status").stderr, 30, 0.2)
         of_cluster = {**users.ALL_ACLS, "ResourceTypeFilter": rights.CLUSTER}
         ask(old, "DeleteAcls", 3, Filters=[of_cluster])
         eventually(lambda: "the ACLs cannot be copied" in mirror.attempt("status").stdout, 30, 0.2)
         eventually(lambda: old.find_coordinator("g") == 0)
         assert old.commit_offset("g", "t", 1) == 0
         assert_becomes(lambda: target.connect().committed_offset("g", "t")[1], 1, "the group's offset")
-        assert "does not enforce the copied ACLs" in mirror.attempt("status").stderr
         waiting = mirror.attempt("promote", "--timeout", 8)
         assert waiting.returncode == 7 and "the ACLs cannot be copied" in waiting.stderr
         assert "specify what to change" in mirror.attempt("alter").stderr
         mirror("alter", "--no-acls", "--groups", "g", "--throttle", 1000000)
         assert json.loads(target.tool("mirror", "list", "--json").stdout) == [
             {"mirror": "m", "state": "promoting", "source": source.servers, "secrets": "old", "topics": ".*", "groups": "g"}
-            | {"acls": False, "keep_deleted": False, "throttle": 1000000}
+            | {"acls": False, "settings": False, "transactional_ids": ".*", "keep_deleted": False, "throttle": 1000000}
         ]
+        assert "may not describe all transactional ids" in mirror.attempt("promote", "--timeout", 10).stderr
+        checked = millrace("mirror", "check", "--source", source.servers, "--source-config", folder / "old.properties", "--json")
+        blocked = [row["what"] for row in json.loads(checked.stdout) if row["moves"] == "blocks"]
+        assert (checked.returncode, blocked) == (1, ["transactional ids", "ACLs", "quotas and settings"])
+        mirror("alter", "--transactional-ids", "ann-.*")
         mirror("promote", "--timeout", 60)
         assert "copies nothing any more" in mirror.attempt("alter", "--acls").stderr
 
