@@ -7,7 +7,7 @@ import textwrap
 
 import pytest
 
-from lib.exit_codes import OK, REFUSED, USAGE
+from lib.exit_codes import FAILED, OK, REFUSED, USAGE
 from lib.harness import ROOT
 from lib.services import millrace, start_platform
 
@@ -73,7 +73,7 @@ def test_nothing_is_deleted_without_an_option(node):
     apply(node, "topics: {table: {config: {cleanup.policy: compact}}}")
     run(node, "produce table --input json", given='{"key": "k", "value": "young"}')
     apply(node, "topics: {table: {}}", "--prune topic-configs", REFUSED, "can delete up to 1 record")
-    before, empty = exported(node), {"topics": {"users": {}}, "acls": [], "quotas": [], "schemas": {}, "connectors": {}}
+    before, empty = exported(node), {"topics": {"users": {}}, "acls": [], "roles": {}, "quotas": [], "schemas": {}, "connectors": {}}
     apply(node, empty, says=MATCHES)
     apply(node, "topics: {orders: {}}", says=MATCHES)
     apply(node, "topics: {new: {}, orders: {config: {retention.ms: 1h}}}", code=REFUSED, says="--delete-records")
@@ -81,7 +81,7 @@ def test_nothing_is_deleted_without_an_option(node):
     apply(node, empty, "--prune topics", REFUSED, "--delete-records")
     apply(node, "acls: []", "--prune topics --delete-records", USAGE, "needs the section topics")
     apply(node, "topics:", "--prune topics --delete-records", USAGE, "a value is missing")
-    everything = "--prune topics,acls,quotas,schemas,connectors --delete-records"
+    everything = "--prune topics,acls,roles,quotas,schemas,connectors --delete-records"
     apply(node, empty, everything + " --dry-run", says="with all its records")
     assert exported(node) == before
     apply(node, empty, everything)
@@ -128,4 +128,4 @@ def test_the_first_acl_does_not_lock_the_caller_out(folder):
 def test_the_size_of_a_file(node):
     comments = "# " + "x" * 1021 + "\n"
     apply(node, comments * 3000 + "topics:\n  large: {partitions: 1}\n", says="large")
-    apply(node, comments * 17_000 + "topics: {}\n", code=USAGE, says="16 MiB")
+    apply(node, comments * 17_000 + "topics: {}\n", code=FAILED, says="16 MiB")
