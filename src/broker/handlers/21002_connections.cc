@@ -53,7 +53,8 @@ class ConnectionSurvey : public std::enable_shared_from_this<ConnectionSurvey> {
         TRY(check_cluster_permission(*call_, Operation::describe));
       request_.principal = call_->principal().text;
     }
-    if (!request_.host.empty() && !(hosts_ = security::AddressRange::parse(request_.host)))
+    if (!request_.host.empty()) hosts_ = security::AddressRange::parse(request_.host);
+    if (!request_.host.empty() && !hosts_)
       return Error(ErrorCode::invalid_request,
                    "The host must be an IP address, or a range such as 10.0.0.0/8.");
     if (request_.closes && (request_.lists_producers || closed_subject().empty()))

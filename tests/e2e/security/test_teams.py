@@ -229,6 +229,7 @@ def test_groups_reach_the_controller_and_connections_come_from_all_brokers(folde
     cluster = Cluster(folder, Loopback(), settings=site_settings(folder, issuer))
     try:
         cluster.start()
+        eventually(lambda: all(node.healthy() for node in cluster.nodes.values()), 60)
         sites = [Site(node, folder, issuer) for node in cluster.nodes.values()]
         sites[0].do("role grant builders --topic new- --prefix --operation create")
         assert_becomes(lambda: sites[0].run("role assign builders --oidc-group platform")[0], 0, "assigned")

@@ -161,7 +161,8 @@ TEST_CASE(
 }
 
 TEST_CASE("more waiting records than fit into memory are released in order, each once") {
-  std::mt19937 dice(1);
+  const auto seed = GENERATE(1u, 2u);
+  std::mt19937 dice(seed);
   WaitingRecords waiting({}, 16);
   std::vector<Due> log, released;
   for (int64_t now_ms = 0; now_ms < 20'000; ++now_ms) {
