@@ -136,6 +136,8 @@ class Feed {
     if (const Status handed = hand_over(); handed.code() == ErrorCode::cancelled) return handed;
     return session_.wait<void>([this](client::Done<void> done) { producer_->flush([done] { done({}); }); });
   }
+  /// Gives up the records that have not been sent yet.
+  void drop_unsent() { chunk_.clear(); }
   Tally tally() {
     Tally copy;
     session_.on_loop([&] { copy = tally_; });
@@ -214,6 +216,8 @@ Status feed_lines(const Produce& options, Session& session, Feed& feed, JsonInpu
     }
     auto record = record_of_line(options, line, json);
     const bool is_read = record.ok();
+    if (record.code() == ErrorCode::invalid_record)
+      feed.drop_unsent();  // the lines before are out of order, too
     const Status added = is_read ? feed.add(std::move(record).value(), json.line.get()) : record.error();
     if (added.ok() || (is_read && added.code() != ErrorCode::invalid_argument)) return added;
     const bool is_indented = trim(line) == "{" || trim(line) == "[";
