@@ -5,13 +5,14 @@ qemu-storage-daemon throttles an image and exports it through FUSE, and a loop d
 
 import concurrent.futures
 import contextlib
-import os
 import pathlib
-import signal
 import subprocess
+import tempfile
 import time
 from collections.abc import Iterator
 from typing import Any
+
+from lib import harness
 
 from . import systems, workloads
 
@@ -42,23 +43,22 @@ class Disk:
 
 @contextlib.contextmanager
 def capped_disk(folder: pathlib.Path) -> Iterator[Disk]:
-    image, export, pid, mounted = (folder / name for name in ("image", "export", "pid", "mounted"))
-    mounted.mkdir(parents=True, exist_ok=True)
-    export.touch()
     with contextlib.ExitStack() as undo:
-        undo.callback(image.unlink)
+        own = pathlib.Path(undo.enter_context(tempfile.TemporaryDirectory(dir=folder)))
+        image, export, mounted = (own / name for name in ("image", "export", "mounted"))
+        mounted.mkdir()
+        export.touch()
         output_of("truncate", "--size", IMAGE_BYTES, image)
         output_of("mkfs.ext4", "-qF", "-E", "lazy_itable_init=0,lazy_journal_init=0", image)
-        output_of(
+        command = (
             "qemu-storage-daemon",
-            "--daemonize",
-            f"--pidfile={pid}",
             f"--object=throttle-group,id=cap,x-bps-total={BYTES_PER_S},x-iops-total={OPERATIONS_PER_S}",
             f"--blockdev=driver=file,node-name=image,filename={image},cache.direct=on,cache.no-flush=on",
             "--blockdev=driver=throttle,node-name=capped,throttle-group=cap,file=image",
             f"--export=type=fuse,id=export,node-name=capped,mountpoint={export},writable=on",
         )
-        undo.callback(os.kill, int(pid.read_text()), signal.SIGTERM)
+        undo.callback(undo.enter_context(subprocess.Popen(command)).terminate)
+        harness.eventually(lambda: export.stat().st_size == IMAGE_BYTES)
         device = output_of("losetup", "--direct-io=on", "--find", "--show", export)
         undo.callback(output_of, "losetup", "--detach", device)
         output_of("mount", device, mounted)
@@ -86,7 +86,7 @@ def broker_on(disk: Disk, bench: Any, like: systems.System, row: workloads.Row) 
 
 def stored(bench: Any, like: systems.System, row: workloads.Row) -> dict[str, float]:
     """The time ends when everything is on the disk, because Kafka acknowledges from memory."""
-    with capped_disk(bench.o.folder / "capped") as disk, broker_on(disk, bench, like, row) as system:
+    with capped_disk(bench.o.folder) as disk, broker_on(disk, bench, like, row) as system:
         requests = STORED_BYTES // (20 if bench.quick else 1) // (BATCH_BYTES * row.options["batches"])
         began, (_, before) = time.monotonic(), disk.bytes_read_and_written()
         produced = workloads.perf(bench, system, *row.arguments, "--requests", requests)["produce"]["bytes"]
@@ -100,7 +100,7 @@ def beside_late_consumer(bench: Any, like: systems.System, row: workloads.Row) -
     lag_s, run_s = (1, 3) if bench.quick else (LAG_S, LATE_RUN_S)
     load = [*row.arguments, "--rate", BYTES_PER_S / (BATCH_BYTES * row.options["batches"]), "--warmup", 0, "--seconds", run_s]
     with (
-        capped_disk(bench.o.folder / "capped") as disk,
+        capped_disk(bench.o.folder) as disk,
         broker_on(disk, bench, like, row) as system,
         concurrent.futures.ThreadPoolExecutor(1) as pool,
     ):
