@@ -22,6 +22,10 @@ constexpr uint64_t kOwnWriteShare = 16;
 // Blocks are reserved for so many writes, or for the traffic of so many checks if that is more.
 constexpr uint64_t kReservedWrites = 8;
 constexpr uint64_t kReservedChecks = 4;
+// The traffic is heavy if the directory gets this share of the buffer between two checks.
+constexpr uint64_t kHeavyTrafficShare = 3;
+constexpr uint32_t kLateReaderChecks = 60;
+constexpr uint32_t kFrequentSyncs = 8;  // within about two checks
 
 }  // namespace
 
@@ -169,6 +173,8 @@ void BufferedFile::schedule(TailBuffer& buffer, Lock& lock) {
 void BufferedFile::check(TailBuffer& buffer) {
   Lock lock(mutex_);
   offered_before_ = std::exchange(offered_bytes_, 0);
+  recent_syncs_ /= 2;
+  if (late_reader_checks_ > 0) --late_reader_checks_;
   stalled_ = false;
   leaving_ = leaving_ || offered_before_ == 0;
   schedule(buffer, lock);
@@ -201,6 +207,14 @@ uint64_t BufferedFile::reserve_ahead_locked() const {
                   options_.bytes);
 }
 
+// Fresh memory for the page cache can cost more than all else that an append does. So under heavy traffic the same
+// pages are used again, unless a reader needs them. Frequent syncs of a segment show that the disk is the limit.
+bool BufferedFile::recycles_pages_locked(const TailBuffer& buffer) const {
+  const std::lock_guard lock(buffer.mutex_);
+  return late_reader_checks_ == 0 && recent_syncs_ < kFrequentSyncs &&
+         traffic_locked() * buffer.enrolled_.size() >= options_.bytes / kHeavyTrafficShare;
+}
+
 // Gets all that buffering needs. Without it, appends go through the page cache, and meet any error there.
 void BufferedFile::prepare(TailBuffer& buffer) {
   const size_t write_bytes = buffer.write_bytes();
@@ -230,6 +244,7 @@ Status BufferedFile::write_up_to(uint64_t end, bool may_pace) {
   if (end <= from) return {};
   // A paced write could take the error that a running sync has to report.
   const bool paced = may_pace && syncs_ == 0 && (yields || store_->held_bytes() <= options_.bytes / 2);
+  const bool recycles = paced && buffer && recycles_pages_locked(*buffer);
   const std::shared_ptr<const TailStore> store = store_;
   lock.unlock();
   const uint64_t step = paced && yields ? kYieldingWritePieces * options_.piece_bytes : end - from;
@@ -239,6 +254,7 @@ Status BufferedFile::write_up_to(uint64_t end, bool may_pace) {
     written = write_range(at, to);
     if (written.ok() && paced) written = plain_->write_out(at, to - at);
   }
+  if (recycles) plain_->forget_cached(from, end - from);
   if (written.ok()) written = store->check_intact();
   if (written.ok() && paced && buffer && buffer->env_.paced_bytes != nullptr)
     buffer->env_.paced_bytes->add(end - from);
@@ -353,6 +369,8 @@ Status BufferedFile::sync() {
     TRY(write_all(false));
     TRY(finish_seal());
     ++syncs_;
+    const std::lock_guard lock(mutex_);
+    ++recent_syncs_;
   }
   Status synced = plain_->sync();
   --syncs_;
@@ -399,6 +417,11 @@ BufferedFile::Run BufferedFile::run_at(uint64_t position, size_t length) const {
   return {std::move(piece), up_to(std::min(end_, slots_from_ + slot * options_.piece_bytes))};
 }
 
+bool BufferedFile::is_late(uint64_t position) const {
+  const std::lock_guard lock(mutex_);
+  return position + traffic_locked() < end_;
+}
+
 io::ByteSource BufferedFile::source_of(uint64_t position, size_t length) const {
   Run run = run_at(position, length);
   if (run.piece == nullptr) return {plain_.get(), run.length};
@@ -420,6 +443,8 @@ Result<std::optional<size_t>> BufferedFile::read(uint64_t position, MutableByteV
     } else {
       TRY_ASSIGN(got, plain_->read_at(position + done, part));
     }
+    if (run.piece == nullptr && (!got || late_reader_checks_ > 0) && is_late(position))
+      late_reader_checks_ = kLateReaderChecks;
     if (!got) return got;
     done += *got;
     if (*got < part.size()) break;

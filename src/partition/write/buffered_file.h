@@ -97,6 +97,7 @@ class BufferedFile final : public log::TailFile, public std::enable_shared_from_
   uint64_t waiting_writes_locked() const;
   uint64_t traffic_locked() const { return std::max(offered_bytes_, offered_before_); }  // bytes per check
   uint64_t reserve_ahead_locked() const;
+  bool recycles_pages_locked(const TailBuffer& buffer) const;
   Status retire_locked(bool also_last);
   size_t slot_of(uint64_t position) const { return (position - slots_from_) / options_.piece_bytes; }
   Error fail_locked(const Error& why);
@@ -110,6 +111,8 @@ class BufferedFile final : public log::TailFile, public std::enable_shared_from_
   Status finish_seal();
   void release_reserved();
 
+  /// Whether the position is more than the traffic of one check before the end.
+  bool is_late(uint64_t position) const;
   Run run_at(uint64_t position, size_t length) const;
   Result<std::optional<size_t>> read(uint64_t position, MutableByteView out, bool cached_only) const;
 
@@ -131,10 +134,12 @@ class BufferedFile final : public log::TailFile, public std::enable_shared_from_
   uint64_t written_ = 0;
   uint64_t end_ = 0;
   uint64_t reserved_ = 0;
-  uint64_t offered_end_ = 0;     // of the last append that wanted the buffer
-  uint64_t offered_bytes_ = 0;   // by such appends, since the last check
-  uint64_t offered_before_ = 0;  // between the two last checks
-  size_t write_bytes_ = 0;       // at most so many bytes are collected for one write
+  uint64_t offered_end_ = 0;                              // of the last append that wanted the buffer
+  uint64_t offered_bytes_ = 0;                            // by such appends, since the last check
+  uint64_t offered_before_ = 0;                           // between the two last checks
+  size_t write_bytes_ = 0;                                // at most so many bytes are collected for one write
+  uint32_t recent_syncs_ = 0;                             // halved at each check
+  mutable std::atomic<uint32_t> late_reader_checks_ = 0;  // left, since a reader was last behind the buffer
   std::optional<uint64_t> sealed_at_;
   Status failure_;
   bool enrolled_ = false;

@@ -186,12 +186,15 @@ def test_readers(folder, image):
         assert broker.metric(DIRECT_BYTES) > 0, "a reader at the end gets every batch, and the buffer stays in use"
         with busy(topic):
             eventually(lambda: broker.metric(DIRECT_BYTES) > 64 << 20, 60)
-        before = image.read_bytes()
-        topic.check("a late reader", again=True)
-        assert image.read_bytes() - before < 1 << 20, "a reader that is far behind gets its records from memory"
         for segment in broker.directory.glob("readers-*/*.log"):
             evict(segment)
         topic.check("a reader of the disk", again=True)
+        written = broker.metric(DIRECT_BYTES)
+        with busy(topic):
+            eventually(lambda: broker.metric(DIRECT_BYTES) > written + (64 << 20), 40)
+        before = image.read_bytes()
+        topic.check("the late reader")
+        assert image.read_bytes() - before < 8 << 20, "from then on, a reader that is far behind gets its records from memory"
 
 
 def test_zeros(folder, image):
