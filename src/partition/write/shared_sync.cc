@@ -15,6 +15,10 @@ constexpr uint64_t kRoomForFiles = 8;
 constexpr uint64_t kRoundBytes = 8u << 20;
 // So many partitions of a full file are synced at once. The file system then commits their metadata together.
 constexpr size_t kSettlesAtOnce = 16;
+// Busy processors make a write slow, too: it needs several threads to wake up, and each can wait for a time slice.
+// That must not count against the disk, because syncs of segments take much more CPU time than the journal.
+constexpr int64_t kTimeSliceNs = 4'000'000;
+constexpr int64_t kWakeUpsOfWrite = 4;
 
 }  // namespace
 
@@ -23,6 +27,8 @@ struct SharedSync::Round {
   Status outcome;
   bool refused = false;  // nothing was written: each partition syncs its own files
   bool without_room = false;
+  int64_t queued_ns = 0;
+  int64_t waited_ns = 0;  // for a thread and a processor
 };
 
 struct SharedSync::Emptying {
@@ -50,6 +56,7 @@ void SharedSync::add(Request request) {
 
 void SharedSync::begin_round(io::Loop& loop) {
   auto round = std::make_shared<Round>();
+  round->queued_ns = env_.clock->mono_ns();
   env_.disk->run_in(
       io::Lane::sync, loop, [self = shared_from_this(), round] { self->run_round(*round); },
       [self = shared_from_this(), round, &loop] {
@@ -79,6 +86,7 @@ void SharedSync::continue_rounds(io::Loop& loop) {
 }
 
 void SharedSync::run_round(Round& round) {
+  round.waited_ns = env_.clock->mono_ns() - round.queued_ns;
   const std::lock_guard file_lock(file_mutex_);
   {
     const std::lock_guard lock(mutex_);
@@ -138,7 +146,8 @@ Status SharedSync::write(Round& round) {
   const int64_t begun_ns = env_.clock->mono_ns();
   TRY(judge(file.journal->commit()));
   const int64_t now_ns = env_.clock->mono_ns();
-  pace_.note_write(file.journal->size_bytes() - bytes_before, now_ns - begun_ns, now_ns);
+  const int64_t disk_ns = now_ns - begun_ns - kTimeSliceNs - kWakeUpsOfWrite * round.waited_ns;
+  pace_.note_write(file.journal->size_bytes() - bytes_before, std::max<int64_t>(disk_ns, 0), now_ns);
   return {};
 }
 
