@@ -1,9 +1,9 @@
 """The rows "capped": one broker with default settings on a disk whose bytes and operations per second are limited, as in a cloud.
 
 qemu-storage-daemon throttles an image and exports it through FUSE, and a loop device makes a disk of that. Needs root.
+With qemu 7.2 the throttled export mixes up the contents of concurrent writes, so no row reads its records back.
 """
 
-import concurrent.futures
 import contextlib
 import pathlib
 import subprocess
@@ -20,7 +20,6 @@ BYTES_PER_S, OPERATIONS_PER_S = 41_000_000, 1_000
 IMAGE_BYTES = 20 << 30
 BATCH_BYTES = 16_384  # the default of Kafka's Java producer
 STORED_BYTES = 800_000_000
-LAG_S, LATE_RUN_S = 60, 80
 SECTOR_BYTES = 512
 
 
@@ -33,9 +32,8 @@ class Disk:
         self.path = path
         self.statistics = pathlib.Path("/sys/block") / pathlib.Path(device).name / "stat"
 
-    def bytes_read_and_written(self) -> tuple[int, int]:
-        fields = self.statistics.read_text().split()
-        return int(fields[2]) * SECTOR_BYTES, int(fields[6]) * SECTOR_BYTES
+    def written_bytes(self) -> int:
+        return int(self.statistics.read_text().split()[6]) * SECTOR_BYTES
 
     def sync(self) -> None:
         output_of("sync", "--file-system", self.path)
@@ -88,41 +86,19 @@ def stored(bench: Any, like: systems.System, row: workloads.Row) -> dict[str, fl
     """The time ends when everything is on the disk, because Kafka acknowledges from memory."""
     with capped_disk(bench.o.folder) as disk, broker_on(disk, bench, like, row) as system:
         requests = STORED_BYTES // (20 if bench.quick else 1) // (BATCH_BYTES * row.options["batches"])
-        began, (_, before) = time.monotonic(), disk.bytes_read_and_written()
+        began, before = time.monotonic(), disk.written_bytes()
         produced = workloads.perf(bench, system, *row.arguments, "--requests", requests)["produce"]["bytes"]
         disk.sync()
-        rate, written = produced / (time.monotonic() - began), disk.bytes_read_and_written()[1] - before
+        rate, written = produced / (time.monotonic() - began), disk.written_bytes() - before
     return {"mb_per_s": rate / 1e6, "share_of_cap": rate / BYTES_PER_S, "times_written": written / produced}
 
 
-def beside_late_consumer(bench: Any, like: systems.System, row: workloads.Row) -> dict[str, float]:
-    """The producers offer as much as the disk can take."""
-    lag_s, run_s = (1, 3) if bench.quick else (LAG_S, LATE_RUN_S)
-    load = [*row.arguments, "--rate", BYTES_PER_S / (BATCH_BYTES * row.options["batches"]), "--warmup", 0, "--seconds", run_s]
-    with (
-        capped_disk(bench.o.folder) as disk,
-        broker_on(disk, bench, like, row) as system,
-        concurrent.futures.ThreadPoolExecutor(1) as pool,
-    ):
-        producing = pool.submit(workloads.perf, bench, system, *load)
-        time.sleep(lag_s)
-        before, _ = disk.bytes_read_and_written()
-        consumed = workloads.perf(bench, system, "consume", "--from-beginning", "--until-end")["fetch"]["bytes"]
-        read = disk.bytes_read_and_written()[0] - before
-        return {"mb_per_s": producing.result()["produce"]["mb_per_s"], "percent_from_disk": 100 * read / consumed}
-
-
 def rows() -> list[workloads.Row]:
-    def row(name: str, partitions: int, producers: int, batches: int, late: bool = False) -> workloads.Row:
+    def row(name: str, partitions: int, producers: int, batches: int) -> workloads.Row:
         load = f"produce --batch-bytes {BATCH_BYTES} -k {producers} -d 5 --partitions-per-request {batches}"
         title = f"a capped disk, {partitions} partitions, {producers}x5 requests of {batches} batches of 16 KiB"
         options = {"partitions": partitions, "batches": batches}
-        if late:
-            metrics = [workloads.MB, ("percent_from_disk", "% read from the disk", False)]
-            title += f", a consumer that starts {LAG_S} s late"
-        else:
-            metrics = [workloads.MB, ("share_of_cap", "share of the cap", True), ("times_written", "times written", False)]
-        run = beside_late_consumer if late else stored
-        return workloads.Row(f"capped/{name}", title, metrics, run, load.split(), group="own", options=options)
+        metrics = [workloads.MB, ("share_of_cap", "share of the cap", True), ("times_written", "times written", False)]
+        return workloads.Row(f"capped/{name}", title, metrics, stored, load.split(), group="own", options=options)
 
-    return [row("24", 24, 4, 24), row("1000", 1000, 12, 60), row("few", 24, 4, 1), row("late", 24, 4, 24, late=True)]
+    return [row("24", 24, 4, 24), row("1000", 1000, 12, 60), row("few", 24, 4, 1)]
