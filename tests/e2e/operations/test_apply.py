@@ -73,7 +73,10 @@ def test_nothing_is_deleted_without_an_option(node):
     apply(node, "topics: {table: {config: {cleanup.policy: compact}}}")
     run(node, "produce table --input json", given='{"key": "k", "value": "young"}')
     apply(node, "topics: {table: {}}", "--prune topic-configs", REFUSED, "can delete up to 1 record")
-    before, empty = exported(node), {"topics": {"users": {}}, "acls": [], "roles": {}, "quotas": [], "schemas": {}, "connectors": {}}
+    before, empty = (
+        exported(node),
+        {"topics": {"users": {}}, "acls": [], "roles": {}, "quotas": [], "schemas": {}, "connectors": {}},
+    )
     apply(node, empty, says=MATCHES)
     apply(node, "topics: {orders: {}}", says=MATCHES)
     apply(node, "topics: {new: {}, orders: {config: {retention.ms: 1h}}}", code=REFUSED, says="--delete-records")

@@ -168,7 +168,13 @@ def test_a_row_whose_former_topic_is_unknown_stops_the_task(shop, change, router
 @on_postgres
 def test_routing_needs_no_old_rows_of_a_table_that_it_does_not_apply_to(shop):
     shop.run("CREATE TABLE orders (id int PRIMARY KEY, note text); INSERT INTO orders VALUES (1, 'a'), (2, 'b')")
-    shop.start_source(UNWRAP | {"transforms.unwrap.route.by.field": "target"})
+    only_others = {
+        "predicates": "others",
+        "predicates.others.type": "org.apache.kafka.connect.transforms.predicates.TopicNameMatches",
+        "predicates.others.pattern": ".*parcels",
+        "transforms.unwrap.predicate": "others",
+    }
+    shop.start_source(UNWRAP | only_others | {"transforms.unwrap.route.by.field": "target"})
     shop.worker.await_task("shop", says="streaming")
     shop.run("UPDATE orders SET note = 'c'; DELETE FROM orders WHERE id = 2")
     shop.worker.wait("shop", lambda: len(shop.messages()) >= 5)
