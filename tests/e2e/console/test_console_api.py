@@ -250,7 +250,7 @@ def test_an_edit_of_protobuf_sets_no_absent_field_and_rounds_no_number(site):
     datum = b"\x0d\0\0\xc0\x3f" + nanosecond
     assert edited(site, "p2", schema, "PROTOBUF", datum, "1.5", "2") == b"\x0d\0\0\0\x40" + nanosecond
     assert "would be stored as" in edited(site, "p3", schema, "PROTOBUF", datum, "1.5", "16777217", 400)
-    assert "lose an item" in edited(site, "p4", schema, "PROTOBUF", datum, "[]", "[1,null]", 400)
+    assert "found null" in edited(site, "p4", schema, "PROTOBUF", datum, "[]", "[1,null]", 400)
 
 
 def test_a_search_says_that_it_could_not_decode_a_key(site):

@@ -3,6 +3,8 @@
 
 #include <fmt/format.h>
 
+#include <nlohmann/json.hpp>
+
 #include "base/strings/hex.h"
 #include "platform/serde/framing.h"
 #include "platform/serde/json/codec.h"
@@ -181,6 +183,77 @@ TEST_CASE("protobuf: JSON") {
       "message A { optional group G = 1 {} optional google.protobuf.Any any = 2; }");
   CHECK_FALSE(grouped->from_json(R"({"g":{}})", unused).ok());
   CHECK_FALSE(grouped->from_json(R"({"any":{"@type":"type.googleapis.com/A","g":{}}})", unused).ok());
+}
+
+// The content of an Any goes through libprotobuf's own converter.
+TEST_CASE("protobuf: JSON is read and written as libprotobuf does") {
+  const auto schema = proto(R"(
+      import 'google/protobuf/any.proto'; import 'google/protobuf/struct.proto';
+      import 'google/protobuf/timestamp.proto'; import 'google/protobuf/duration.proto';
+      import 'google/protobuf/wrappers.proto'; import 'google/protobuf/field_mask.proto';
+      message A {
+        int32 i = 1; sint64 big_i = 2; uint32 u = 3; fixed64 big_u = 4; float f = 5; double d = 6; bool b = 7;
+        string s = 8 [json_name = "text"]; bytes y = 9; E e = 10; repeated E es = 11; repeated A as = 12; A a = 13;
+        map<int32, string> by_int = 14; map<bool, A> by_bool = 15; map<string, google.protobuf.Value> values = 16;
+        oneof o { int32 one = 17; A other = 18; } optional string maybe = 19; google.protobuf.Timestamp at = 20;
+        google.protobuf.Duration took = 21; google.protobuf.Int64Value boxed = 22; google.protobuf.Value v = 23;
+        google.protobuf.Struct tree = 24; google.protobuf.ListValue list = 25; google.protobuf.FieldMask mask = 26;
+        google.protobuf.Any any = 27; }
+      enum E { ZERO = 0; ONE = 1; })");
+  const auto printed = [&](const std::string& json) -> nlohmann::json {
+    Bytes data;
+    std::string out;
+    if (!schema->from_json(json, data).ok()) return "refused";
+    testing::must(schema->to_json(data, out));
+    return nlohmann::json::parse(out);
+  };
+  const auto by_library = [&](const std::string& members) {
+    nlohmann::json outer = printed(R"({"any":{"@type":"type.googleapis.com/A",)" + members + "}}");
+    if (outer.is_string()) return outer;
+    outer["any"].erase("@type");
+    return outer["any"];
+  };
+  for (const std::string members :
+       {R"("i":-2147483648,"bigI":-9223372036854775808,"u":4294967295,"big_u":18446744073709551615)",
+        R"("i":"7","big_i":"9007199254740993","u":1e3,"bigU":"18446744073709551615")",
+        R"("i":1.0,"b":"true")", R"("f":0.1,"d":0.1)", R"("f":"NaN","d":"-Infinity")", R"("f":3,"d":1e300)",
+        R"("d":"2.5","f":1e-7)", R"("d":0.12345678901234567890123)", R"("text":"<\"\u00e9\n>","y":"+/8=")",
+        R"("s":"a","y":"-_8")", R"("e":"ONE","es":[1,"ZERO",7])",
+        R"("es":"ONE","as":[{},{"i":1}],"a":{"a":{}})",
+        R"("byInt":{"-1":"a","2":"b"},"by_bool":{"true":{"i":1}},"values":{"a":null,"b":[1,"x"]})",
+        R"("one":0,"maybe":"")", R"("other":{},"i":null,"as":null,"a":null,"byInt":null,"boxed":null)",
+        R"("at":"2027-01-10T01:02:03.000000004+01:00","took":"-1.5s","boxed":5,"mask":"a.bigI,i")",
+        R"("v":null)", R"("v":{"a":[true,null,1.5]},"tree":{"k":{}},"list":[[],"x"])",
+        R"("v":[],"tree":{},"list":[])"}) {
+    CAPTURE(members);
+    CHECK(printed('{' + members + '}').is_object());
+    CHECK(printed('{' + members + '}') == by_library(members));
+  }
+  for (const std::string members : {R"("i":2147483648)",
+                                    R"("i":1.5)",
+                                    R"("i":"")",
+                                    R"("i":true)",
+                                    R"("u":-1)",
+                                    R"("bigU":18446744073709551616)",
+                                    R"("f":1e39)",
+                                    R"("d":"x")",
+                                    R"("b":1)",
+                                    R"("text":1)",
+                                    R"("y":"*")",
+                                    R"("e":"TWO")",
+                                    R"("a":1)",
+                                    R"("i":[1])",
+                                    R"("as":[[1]])",
+                                    R"("byInt":{"x":"a"})",
+                                    R"("byInt":{"1":"a","1":"b"})",
+                                    R"("byInt":[])",
+                                    R"("one":1,"other":{})",
+                                    R"("at":"yesterday")",
+                                    R"("boxed":"x")",
+                                    R"("unknown":1)"}) {
+    CAPTURE(members);
+    CHECK(printed('{' + members + '}') == "refused");
+  }
 }
 
 TEST_CASE("protobuf: validation") {

@@ -2,12 +2,9 @@
 
 #include <google/protobuf/descriptor.pb.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
-#include <google/protobuf/util/json_util.h>
-#include <google/protobuf/util/type_resolver_util.h>
 #include <google/protobuf/wire_format.h>
 
 #include "base/binary/varint.h"
-#include "base/strings/text.h"
 #include "base/strings/utf8.h"
 #include "platform/serde/value_budget.h"
 
@@ -15,12 +12,6 @@ namespace millrace::serde::protobuf {
 namespace {
 
 using Wire = pb::internal::WireFormatLite;
-
-constexpr const char* kTypeHost = "type.googleapis.com";
-
-Error bad_datum(std::string_view why) {
-  return {ErrorCode::invalid_record, std::string(why)};
-}
 
 // Walks over an encoded message without building it. A dynamic message takes memory for all its fields, even
 // if it is encoded in two bytes, so their number is limited in proportion to the input.
@@ -127,54 +118,11 @@ class WireCheck {
   const bool for_json_;
 };
 
-// Calls one of libprotobuf's JSON converters as convert(resolver, type URL).
-template <class Convert>
-Status run_converter(const File& file, const pb::Descriptor& type, Convert convert) try {
-  if (file.redefines_well_known_types())
-    return bad_datum("JSON is not supported for a schema that defines types in google.protobuf");
-  const pb::LogSilencer silence;
-  const std::unique_ptr<pb::util::TypeResolver> resolver(
-      pb::util::NewTypeResolverForDescriptorPool(kTypeHost, type.file()->pool()));
-  const pb::util::Status status = convert(resolver.get(), kTypeHost + ('/' + type.full_name()));
-  if (status.ok()) return {};
-  std::string_view why(status.message().data(), status.message().size());
-  take_prefix(why, ": ");
-  return bad_datum(take_until(why, '\n'));
-} catch (const pb::FatalException& failure) {
-  return bad_datum(failure.message());
-}
-
-// Fails for a message that has no JSON form.
-Result<std::string> in_standard_order(const File& file, const pb::Descriptor& type, ByteView data) {
-  const std::unique_ptr<pb::Message> message = file.new_message(type);
-  TRY(parse_datum(data, *message));
-  std::string ordered = serialize_datum(*message);
-  ByteView rest = as_bytes(ordered);
-  TRY(WireCheck(data.size(), true).message(&type, rest));
-  return ordered;
-}
-
-// The converter also accepts strings in single quotes.
-Status check_json_depth(std::string_view json) {
-  int depth = 0;
-  char quote = 0;
-  for (size_t i = 0; i < json.size(); ++i) {
-    const char c = json[i];
-    if (quote != 0) {
-      if (c == '\\') ++i;
-      if (c == quote) quote = 0;
-    } else if (c == '"' || c == '\'') {
-      quote = c;
-    } else if (c == '}' || c == ']') {
-      --depth;
-    } else if ((c == '{' || c == '[') && ++depth > kValueDepthMax) {
-      return bad_datum("the JSON is nested too deeply");
-    }
-  }
-  return {};
-}
-
 }  // namespace
+
+Error bad_datum(std::string_view why) {
+  return {ErrorCode::invalid_record, std::string(why)};
+}
 
 Status parse_datum(ByteView data, pb::Message& message) {
   if (data.size() > INT32_MAX) return bad_datum("the message is too large");
@@ -182,11 +130,15 @@ Status parse_datum(ByteView data, pb::Message& message) {
   TRY(WireCheck(data.size(), false).message(message.GetDescriptor(), rest));
   if (!message.ParsePartialFromArray(data.data(), static_cast<int>(data.size())))
     return bad_datum("malformed Protobuf data");
+  return check_required_fields(message, data.size());
+}
+
+Status check_required_fields(const pb::Message& message, size_t encoded_bytes) {
   if (message.IsInitialized()) return {};
   // The list of all missing fields can be much larger than the record.
   constexpr size_t kExplainedBytesMax = 4096;
   return bad_datum("required fields are missing" +
-                   (data.size() <= kExplainedBytesMax ? ": " + message.InitializationErrorString() : ""));
+                   (encoded_bytes <= kExplainedBytesMax ? ": " + message.InitializationErrorString() : ""));
 }
 
 std::string serialize_datum(const pb::Message& message) {
@@ -200,31 +152,8 @@ std::string serialize_datum(const pb::Message& message) {
   return data;
 }
 
-Status datum_to_json(const File& file, const pb::Descriptor& type, ByteView data, std::string& out) {
-  // The converter needs the items of a field next to each other.
-  TRY_ASSIGN(const std::string ordered, in_standard_order(file, type, data));
-  pb::util::JsonPrintOptions options;
-  options.always_print_primitive_fields = true;
-  std::string json;
-  TRY(run_converter(file, type, [&](pb::util::TypeResolver* resolver, const std::string& url) {
-    return pb::util::BinaryToJsonString(resolver, url, ordered, &json, options);
-  }));
-  if (json.empty()) return bad_datum("the message cannot be represented in JSON");
-  out += json;
-  return {};
-}
-
-Status datum_from_json(const File& file, const pb::Descriptor& type, std::string_view json, Bytes& out) {
-  if (!trim(json).starts_with('{')) return bad_datum("expected a JSON object");
-  TRY(check_json_depth(json));
-  std::string binary;
-  TRY(run_converter(file, type, [&](pb::util::TypeResolver* resolver, const std::string& url) {
-    return pb::util::JsonToBinaryString(resolver, url, {json.data(), json.size()}, &binary);
-  }));
-  // The converter writes fields in the order of the JSON, but equal keys of records need equal bytes.
-  TRY_ASSIGN(const std::string ordered, in_standard_order(file, type, as_bytes(binary)));
-  out.insert(out.end(), ordered.begin(), ordered.end());
-  return {};
+Status check_json_form(const pb::Descriptor& type, ByteView data, size_t stored_bytes) {
+  return WireCheck(stored_bytes, true).message(&type, data);
 }
 
 }  // namespace millrace::serde::protobuf

@@ -1,4 +1,4 @@
-// Encoded Protobuf messages: parsing within limits, and Protobuf's JSON mapping. Errors are INVALID_RECORD.
+// Encoded Protobuf messages: parsing within limits, and serializing. Errors are INVALID_RECORD.
 #pragma once
 
 #include "platform/serde/protobuf/file.h"
@@ -8,14 +8,16 @@ namespace millrace::serde::protobuf {
 /// Messages that are nested more deeply are neither read nor written.
 inline constexpr int kMessageDepthMax = 64;
 
+Error bad_datum(std::string_view why);
+
 /// Replaces the content of `message`. Stricter than libprotobuf: a known field must have its wire type, and
 /// strings must be UTF-8 also in proto2. Unknown fields are accepted.
 Status parse_datum(ByteView data, pb::Message& message);
+Status check_required_fields(const pb::Message& message, size_t encoded_bytes);
 /// Fields in the order of their numbers, entries of maps in the order of their keys.
 std::string serialize_datum(const pb::Message& message);
 
-/// Both append to `out`. Fields with default values are written. Groups and extensions are refused.
-Status datum_to_json(const File& file, const pb::Descriptor& type, ByteView data, std::string& out);
-Status datum_from_json(const File& file, const pb::Descriptor& type, std::string_view json, Bytes& out);
+/// Fails for groups and extensions, and if the JSON would be out of proportion to `stored_bytes`.
+Status check_json_form(const pb::Descriptor& type, ByteView data, size_t stored_bytes);
 
 }  // namespace millrace::serde::protobuf

@@ -35,5 +35,9 @@ std::unique_ptr<Encoder> make_encoder(const Schema& schema, std::unique_ptr<pb::
 
 /// The value of a field that is no message; `index` selects an item of a repeated field.
 Value scalar_value(const pb::Message& message, const pb::FieldDescriptor& field, int index, Arena& arena);
+/// Sets a singular field, or adds an item to a repeated one. `value` has the kind that the field needs.
+Status put_scalar(pb::Message& message, const pb::FieldDescriptor& field, Value value);
+/// For a field that is about to be set: the library would silently clear the other field of its oneof.
+Status check_oneof_is_free(const pb::Message& message, const pb::FieldDescriptor& field);
 
 }  // namespace millrace::serde::protobuf

@@ -98,46 +98,6 @@ Result<Value> built_in_parts(const Schema& schema, Value value, Arena& arena) {
   }
 }
 
-// Sets a singular field, or adds an item to a repeated one. `value` has the kind that the field needs.
-Status put_scalar(pb::Message& message, const Fd& field, Value value) {
-  using R = pb::Reflection;
-  const auto put = [&](auto set, auto add, auto item) {
-    (message.GetReflection()->*(field.is_repeated() ? add : set))(&message, &field, std::move(item));
-    return Status();
-  };
-  switch (field.cpp_type()) {
-    case Fd::CPPTYPE_BOOL:
-      return put(&R::SetBool, &R::AddBool, value.as_boolean());
-    case Fd::CPPTYPE_INT32:
-      return put(&R::SetInt32, &R::AddInt32, static_cast<int32_t>(value.as_integer()));
-    case Fd::CPPTYPE_INT64:
-      return put(&R::SetInt64, &R::AddInt64, value.as_integer());
-    case Fd::CPPTYPE_UINT32:
-      if (!between(value.as_integer(), 0, UINT32_MAX)) return unrepresentable("the uint32");
-      return put(&R::SetUInt32, &R::AddUInt32, static_cast<uint32_t>(value.as_integer()));
-    case Fd::CPPTYPE_UINT64:
-      return put(&R::SetUInt64, &R::AddUInt64, static_cast<uint64_t>(value.as_integer()));
-    case Fd::CPPTYPE_FLOAT:
-      return put(&R::SetFloat, &R::AddFloat, static_cast<float>(value.as_real()));
-    case Fd::CPPTYPE_DOUBLE:
-      return put(&R::SetDouble, &R::AddDouble, value.as_real());
-    case Fd::CPPTYPE_ENUM: {
-      if (value.kind() == Kind::integer) {
-        if (!in_range(Type::int32, value.as_integer())) return unrepresentable("the enum number");
-        return put(&R::SetEnumValue, &R::AddEnumValue, static_cast<int>(value.as_integer()));
-      }
-      const std::string name(value.as_string());
-      const pb::EnumValueDescriptor* symbol = field.enum_type()->FindValueByName(name);
-      if (symbol == nullptr) return Error(ErrorCode::invalid_record, "unknown enum symbol " + name);
-      return put(&R::SetEnum, &R::AddEnum, symbol);
-    }
-    default:
-      if (field.type() == Fd::TYPE_STRING && !is_utf8(value.as_bytes()))
-        return Error(ErrorCode::invalid_record, "the string is not UTF-8");
-      return put(&R::SetString, &R::AddString, std::string(value.as_string()));
-  }
-}
-
 class MessageDecoder final : public Decoder {
  public:
   MessageDecoder(const Schema& schema, std::unique_ptr<pb::Message> prototype, const Projection& projection)
@@ -228,10 +188,7 @@ class MessageEncoder final : public Encoder {
   }
 
   Status field(const Schema& schema, Value value, pb::Message& message, const Fd& target, int depth) {
-    // The library would silently clear the other field.
-    const pb::OneofDescriptor* oneof = target.real_containing_oneof();
-    if (oneof != nullptr && message.GetReflection()->HasOneof(message, oneof))
-      return Error(ErrorCode::invalid_record, "another field of the oneof " + oneof->name() + " is set");
+    TRY(check_oneof_is_free(message, target));
     if (!target.is_repeated()) return item(schema, value, message, target, depth);
     TRY(check_shape(schema, value));
     for (size_t i = 0; i < value.items().size(); ++i) {
@@ -305,6 +262,51 @@ Value scalar_value(const pb::Message& message, const pb::FieldDescriptor& field,
       return field.type() == Fd::TYPE_STRING ? arena.string(text) : arena.bytes(as_bytes(text));
     }
   }
+}
+
+Status put_scalar(pb::Message& message, const Fd& field, Value value) {
+  using R = pb::Reflection;
+  const auto put = [&](auto set, auto add, auto item) {
+    (message.GetReflection()->*(field.is_repeated() ? add : set))(&message, &field, std::move(item));
+    return Status();
+  };
+  switch (field.cpp_type()) {
+    case Fd::CPPTYPE_BOOL:
+      return put(&R::SetBool, &R::AddBool, value.as_boolean());
+    case Fd::CPPTYPE_INT32:
+      return put(&R::SetInt32, &R::AddInt32, static_cast<int32_t>(value.as_integer()));
+    case Fd::CPPTYPE_INT64:
+      return put(&R::SetInt64, &R::AddInt64, value.as_integer());
+    case Fd::CPPTYPE_UINT32:
+      if (!between(value.as_integer(), 0, UINT32_MAX)) return unrepresentable("the uint32");
+      return put(&R::SetUInt32, &R::AddUInt32, static_cast<uint32_t>(value.as_integer()));
+    case Fd::CPPTYPE_UINT64:
+      return put(&R::SetUInt64, &R::AddUInt64, static_cast<uint64_t>(value.as_integer()));
+    case Fd::CPPTYPE_FLOAT:
+      return put(&R::SetFloat, &R::AddFloat, static_cast<float>(value.as_real()));
+    case Fd::CPPTYPE_DOUBLE:
+      return put(&R::SetDouble, &R::AddDouble, value.as_real());
+    case Fd::CPPTYPE_ENUM: {
+      if (value.kind() == Kind::integer) {
+        if (!in_range(Type::int32, value.as_integer())) return unrepresentable("the enum number");
+        return put(&R::SetEnumValue, &R::AddEnumValue, static_cast<int>(value.as_integer()));
+      }
+      const std::string name(value.as_string());
+      const pb::EnumValueDescriptor* symbol = field.enum_type()->FindValueByName(name);
+      if (symbol == nullptr) return Error(ErrorCode::invalid_record, "unknown enum symbol " + name);
+      return put(&R::SetEnum, &R::AddEnum, symbol);
+    }
+    default:
+      if (field.type() == Fd::TYPE_STRING && !is_utf8(value.as_bytes()))
+        return Error(ErrorCode::invalid_record, "the string is not UTF-8");
+      return put(&R::SetString, &R::AddString, std::string(value.as_string()));
+  }
+}
+
+Status check_oneof_is_free(const pb::Message& message, const Fd& field) {
+  const pb::OneofDescriptor* oneof = field.real_containing_oneof();
+  if (oneof == nullptr || !message.GetReflection()->HasOneof(message, oneof)) return {};
+  return bad_datum("another field of the oneof " + oneof->name() + " is set");
 }
 
 std::unique_ptr<Decoder> make_decoder(const Schema& schema, std::unique_ptr<pb::Message> prototype,

@@ -5,6 +5,7 @@
 #include "platform/serde/protobuf/compatibility.h"
 #include "platform/serde/protobuf/datum.h"
 #include "platform/serde/protobuf/descriptors.h"
+#include "platform/serde/protobuf/json_mapping.h"
 #include "platform/serde/protobuf/model.h"
 #include "security/crypto.h"
 
