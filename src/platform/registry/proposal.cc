@@ -4,6 +4,7 @@
 
 #include "base/strings/text.h"
 #include "platform/registry/client/contract.h"
+#include "platform/serde/avro/avro_schema.h"
 
 namespace millrace::registry {
 namespace {
@@ -47,6 +48,12 @@ bool same_metadata(const std::string& wanted, const Version& version) {
 bool same_references(const SchemaContent& wanted, const SchemaContent& stored, bool tolerant) {
   return wanted.references.empty() || wanted.references == stored.references ||
          (tolerant && std::ranges::is_permutation(wanted.references, stored.references));
+}
+
+/// Confluent compares the types of Avro schemas, and the texts of the others.
+Result<std::string> compared_text(const serde::ParsedSchema& schema) {
+  return schema.format() == serde::Format::avro ? serde::comparable_avro_text(schema)
+                                                : schema.canonical_text();
 }
 
 }  // namespace
@@ -164,17 +171,23 @@ Checked<const Version*> find_proposed(const Store& store, const Proposal& p, con
     candidates.push_back(&*v);
   }
   // Parsing is slow, so it comes only after all texts have been compared.
+  const bool is_avro = wanted.format == serde::Format::avro;
+  const Result<std::string> wanted_text = is_avro ? compared_text(*p.parsed) : wanted.text;
+  const std::hash<std::string> hash;
+  const size_t wanted_hash = wanted_text.ok() ? hash(*wanted_text) : 0;
   const Version* similar = nullptr;
   for (const Version* v : candidates) {
     TRY(p.check_budget());
     if (v->content->text == wanted.text && v->content->references == wanted.references) return v;
+    const bool may_be_similar = search.tolerant && !is_avro && similar == nullptr;
+    if (const size_t known = *v->compared_hash; known != 0 && known != wanted_hash && !may_be_similar)
+      continue;
     const Result<serde::ParsedSchemaPtr> old = store.parse(*v->content, p.subject);
-    if (!old.ok()) continue;
-    // Confluent compares the types of Avro schemas, and the texts of the others.
-    if (wanted.format == serde::Format::avro ? p.parsed->resembles(**old, p.normalize)
-                                             : wanted.text == (*old)->canonical_text())
-      return v;
-    if (search.tolerant && similar == nullptr && p.parsed->resembles(**old, p.normalize)) similar = v;
+    const Result<std::string> text = old.ok() ? compared_text(**old) : old.error();
+    if (!text.ok()) continue;
+    *v->compared_hash = hash(*text);
+    if (wanted_text.ok() && *text == *wanted_text) return v;
+    if (may_be_similar && p.parsed->resembles(**old, p.normalize)) similar = v;
   }
   return similar;
 }

@@ -14,6 +14,7 @@
 // its writer expected the record; a value at another offset has lost a race and does not count.
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <variant>
 
@@ -28,6 +29,8 @@ struct Version {
   Uuid guid{};
   ContentPtr content{};
   int64_t timestamp_ms = -1;  ///< of its record, once that has been read from the topic
+  /// Of the text by which proposals are compared; 0 until the first comparison. All snapshots of a Store share it.
+  std::shared_ptr<std::atomic<size_t>> compared_hash{};
 };
 
 struct SchemaRecord {

@@ -90,7 +90,8 @@ void Store::fold(const SchemaRecord& record) {
   }
   if (!added.content) return;
   std::vector<Version>& all = subjects_[place.subject];
-  all.insert(std::ranges::lower_bound(all, added.number, {}, &Version::number), added);
+  all.insert(std::ranges::lower_bound(all, added.number, {}, &Version::number), added)->compared_hash =
+      std::make_shared<std::atomic<size_t>>();
   ids_[added.id].insert(place);
   guids_[added.guid].insert(place);
   for (const SchemaReference& r : added.content->references)

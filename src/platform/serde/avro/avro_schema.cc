@@ -1,4 +1,5 @@
 // The ParsedSchema of Avro.
+#include "platform/serde/avro/avro_schema.h"
 
 #include "platform/serde/avro/binary.h"
 #include "platform/serde/avro/json_encoding.h"
@@ -43,11 +44,11 @@ class AvroSchema final : public ParsedSchema {
   }
   // The order of properties never counts, nor whether a type is imported or written out.
   bool resembles(const ParsedSchema& stored, bool) const override {
-    const Result<std::string> own = avro::resolved_text(document_, true);
-    const Result<std::string> other =
-        avro::resolved_text(static_cast<const AvroSchema&>(stored).document_, true);
+    const Result<std::string> own = comparable_text();
+    const Result<std::string> other = comparable_avro_text(stored);
     return own.ok() && other.ok() && *own == *other;
   }
+  Result<std::string> comparable_text() const { return avro::resolved_text(document_, true); }
 
   Status check_new() const override { return document_.flaw; }
   bool has_top_level_field(std::string_view name) const override {
@@ -107,6 +108,11 @@ class AvroSchema final : public ParsedSchema {
 };
 
 }  // namespace
+
+Result<std::string> comparable_avro_text(const ParsedSchema& schema) {
+  ASSERT(schema.format() == Format::avro);
+  return static_cast<const AvroSchema&>(schema).comparable_text();
+}
 
 Result<ParsedSchemaPtr> parse_avro(std::string_view text, std::span<const Reference> references) {
   TRY_ASSIGN(avro::Document document, avro::parse_document(text, references));
