@@ -6,7 +6,6 @@
 
 #include "cli/manifest/sections.h"
 #include "cli/manifest/yaml_tree.h"
-#include "cli/units.h"
 #include "io/text_file.h"
 
 namespace millrace::cli {
@@ -88,8 +87,8 @@ Status execute(const ApplyManifest& options, const CommandContext& context) {
     const Status changed =
         session->interrupts().arrived() ? Error(ErrorCode::cancelled, "interrupted") : change.carry_out();
     if (!changed.ok()) {
-      return about(fmt::format("stopped after {} of {}: cannot {} {} {}", done,
-                               counted(changes.size(), "change"), change.action, change.kind, change.name),
+      return about(fmt::format("stopped at change {} of {}: cannot {} {} {}", done + 1, changes.size(),
+                               change.action, change.kind, change.name),
                    changed.error());
     }
     ++done;

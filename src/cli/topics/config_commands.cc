@@ -10,8 +10,6 @@
 #include "cli/output/table.h"
 #include "cli/units.h"
 #include "client/admin/cluster_state.h"
-#include "client/admin/log_dirs.h"
-#include "client/admin/retention.h"
 #include "meta/options.h"
 #include "wire/messages/describe_configs.h"
 
@@ -139,21 +137,6 @@ Result<client::ConfigChanges> parse_changes(const std::vector<std::string>& set,
   }
   for (const std::string& key : unset) changes.emplace_back(key, std::nullopt);
   return changes;
-}
-
-Result<int64_t> records_deleted_by(Session& session, const std::string& topic,
-                                   const client::ConfigChanges& changes) {
-  return client::offsets_deleted_by(session, topic, changes, [&] {
-    std::map<int32_t, int64_t> bytes;
-    const Result<client::ReplicaSizes> sizes =
-        client::replica_sizes(session, session.client().view(), std::nullopt);
-    if (!sizes.ok()) return bytes;
-    for (const auto& [where, replicas] : *sizes) {
-      if (where.topic == topic)
-        bytes[where.partition] = client::partition_size(*sizes, where).value_or(INT64_MAX);
-    }
-    return bytes;
-  });
 }
 
 Status alter_configs(Session& session, const client::ConfigResource& resource,

@@ -50,8 +50,5 @@ Status alter_configs(Session& session, const client::ConfigResource& resource,
 /// Those arguments as changes. Error: invalid_argument.
 Result<client::ConfigChanges> parse_changes(const std::vector<std::string>& set,
                                             const std::vector<std::string>& unset);
-/// client::offsets_deleted_by(), with the sizes that the brokers report.
-Result<int64_t> records_deleted_by(Session& session, const std::string& topic,
-                                   const client::ConfigChanges& changes);
 
 }  // namespace millrace::cli

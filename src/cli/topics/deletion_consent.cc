@@ -2,16 +2,18 @@
 
 #include <fmt/format.h>
 
+#include <ranges>
+
 #include "cli/output/terminal.h"
-#include "cli/topics/config_commands.h"
 #include "cli/units.h"
+#include "client/admin/retention.h"
 #include "client/admin/service_topics.h"
 #include "meta/retention_defaults.h"
 
 namespace millrace::cli {
 namespace {
 
-using ChangesByTopic = std::map<std::string, client::ConfigChanges>;
+using client::ChangesByTopic;
 
 /// The changes that new defaults of the brokers mean for the topics that do not set these keys themselves.
 Result<ChangesByTopic> inherited_changes(Session& session, const client::ConfigChanges& changes) {
@@ -27,10 +29,11 @@ Result<ChangesByTopic> inherited_changes(Session& session, const client::ConfigC
   ChangesByTopic by_topic;
   if (of_topics.empty()) return by_topic;
   TRY_ASSIGN(const client::ClusterView view, session.metadata(std::nullopt));
-  for (const auto& [name, topic] : view.topics()) {
-    TRY_ASSIGN(const auto own, client::own_configs(session, name));
+  const auto names = view.topics() | std::views::keys | std::ranges::to<std::vector>();
+  TRY_ASSIGN(auto own, client::own_configs(session, names));
+  for (const std::string& name : names) {
     std::ranges::copy_if(of_topics, std::back_inserter(by_topic[name]),
-                         [&](const auto& change) { return !own.contains(change.first); });
+                         [&](const auto& change) { return !own[name].contains(change.first); });
   }
   return by_topic;
 }
@@ -49,15 +52,19 @@ Status DeletionConsent::check_settings(Session& session, const client::ConfigRes
   if (resource.topic.empty()) {
     TRY_ASSIGN(by_topic, inherited_changes(session, changes));
   }
-  for (const auto& [topic, of_topic] : by_topic) {
-    const Result<int64_t> deleted = records_deleted_by(session, topic, of_topic);
-    // A missing topic is reported by the change itself.
-    if (deleted.ok() ? *deleted == 0 : deleted.code() == ErrorCode::unknown_topic_or_partition) continue;
-    std::string effect = deleted.ok() ? "this deletes up to " + counted(*deleted, "record")
-                                      : "this may delete records, which cannot be counted now";
-    if (resource.topic.empty()) effect = fmt::format("in the topic {}, {}", topic, effect);
+  const auto tell = [&](const std::string& topic, const std::string& effect) {
     if (!dry_run) return check(session, topic, effect);
     complain(effect);
+    return Status();
+  };
+  const auto deleted = client::offsets_deleted_by(session, by_topic);
+  // A missing topic is reported by the change itself.
+  if (deleted.code() == ErrorCode::unknown_topic_or_partition && !resource.topic.empty()) return {};
+  if (!deleted.ok()) return tell(resource.topic, "this may delete records, which cannot be counted now");
+  for (const auto& [topic, count] : *deleted) {
+    const std::string place = resource.topic.empty() ? fmt::format("in the topic {}, ", topic) : "";
+    const Status told = tell(topic, place + "this deletes up to " + counted(count, "record"));
+    if (!dry_run) return told;  // one consent covers all topics
   }
   return {};
 }

@@ -184,8 +184,8 @@ Result<ExitCode> execute(const TopicDescribe& options, const CommandContext& con
     one["internal"] = is_internal(*topic);
     one["replication_factor"] = replication_factor(*topic);
     if (durability.mode) one["durability"] = *durability.mode;
-    const auto configs = client::own_configs(*session, name);  // the user may not be allowed to read them
-    one["configs"] = configs.ok() ? Json(*configs) : Json();
+    auto configs = client::own_configs(*session, {name});  // the user may not be allowed to read them
+    one["configs"] = configs.ok() ? Json((*configs)[name]) : Json();
     one["partitions"] = json_of(table);
     for (size_t i = 0; i < topic->partitions.size(); ++i) {
       one["partitions"][i]["replicas"] = topic->partitions[i].replicas;
@@ -199,7 +199,7 @@ Result<ExitCode> execute(const TopicDescribe& options, const CommandContext& con
                         durability.mode ? "  durability " + printable(*durability.mode) : "",
                         is_internal(*topic) ? "  internal" : "");
     if (configs.ok()) {
-      for (const auto& [key, value] : *configs)
+      for (const auto& [key, value] : (*configs)[name])
         text += printable("  " + key + "=" + with_unit(key, value)) + "\n";
     }
     text += table.text();

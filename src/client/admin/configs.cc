@@ -1,5 +1,7 @@
 #include "client/admin/configs.h"
 
+#include <ranges>
+
 #include "client/admin/config_codes.h"
 #include "wire/messages/incremental_alter_configs.h"
 
@@ -21,60 +23,8 @@ WireResource wire_resource(const ConfigResource& r) {
   return {r.loggers ? kLoggerResource : kBrokerResource, std::to_string(r.broker), Target::broker(r.broker)};
 }
 
-}  // namespace
-
-Result<wire::DescribeConfigsResponse::DescribeConfigsResult> describe_configs(
-    Session& session, const ConfigResource& resource, const std::vector<std::string>& keys) {
-  const WireResource where = wire_resource(resource);
-  wire::DescribeConfigsRequest request;
-  request.include_synonyms = true;
-  request.include_documentation = true;
-  auto& r = request.resources.emplace_back();
-  r.resource_type = where.type;
-  r.resource_name = where.name;
-  r.configuration_keys.reset();
-  if (!keys.empty()) r.configuration_keys = keys;
-  TRY_ASSIGN(auto response, session.call(where.target, std::move(request)));
-  if (response.results.empty()) return Error(ErrorCode::corrupt, "the broker's response is empty");
-  TRY(status_of_result(response.results[0]));
-  return std::move(response.results[0]);
-}
-
-Result<std::map<std::string, std::string>> own_configs(Session& session, const std::string& topic) {
-  TRY_ASSIGN(const auto described, describe_configs(session, {.topic = topic}));
-  std::map<std::string, std::string> configs;
-  for (const auto& config : described.configs) {
-    if (config.config_source == kSetOnTopic) configs[config.name] = config.value.value_or("");
-  }
-  return configs;
-}
-
-Result<std::map<std::string, std::string>> config_of_topics(Session& session,
-                                                            const std::vector<std::string>& topics,
-                                                            const std::string& key) {
-  constexpr size_t kTopicsPerRequest = 1'000;
-  std::map<std::string, std::string> out;
-  for (auto topic = topics.begin(); topic != topics.end();) {
-    wire::DescribeConfigsRequest request;
-    for (; topic != topics.end() && request.resources.size() < kTopicsPerRequest; ++topic) {
-      auto& r = request.resources.emplace_back();
-      r.resource_type = kTopicResource;
-      r.resource_name = *topic;
-      r.configuration_keys = std::vector<std::string>{key};
-    }
-    TRY_ASSIGN(const auto response, session.call(Target::any(), std::move(request)));
-    for (const auto& r : response.results) {
-      for (const auto& c : r.configs) out[r.resource_name] = c.value.value_or("");
-    }
-  }
-  return out;
-}
-
-Status change_configs(Session& session, const ConfigResource& resource, const ConfigChanges& changes,
-                      bool validate_only) {
-  const WireResource where = wire_resource(resource);
-  wire::IncrementalAlterConfigsRequest request;
-  request.validate_only = validate_only;
+void add_changes(const WireResource& where, const ConfigChanges& changes,
+                 wire::IncrementalAlterConfigsRequest& request) {
   auto& r = request.resources.emplace_back();
   r.resource_type = where.type;
   r.resource_name = where.name;
@@ -84,8 +34,92 @@ Status change_configs(Session& session, const ConfigResource& resource, const Co
     c.config_operation = value ? kSetOperation : kDeleteOperation;
     c.value = value;
   }
+}
+
+void add_resource(const WireResource& where, const std::vector<std::string>& keys,
+                  wire::DescribeConfigsRequest& request) {
+  auto& r = request.resources.emplace_back();
+  r.resource_type = where.type;
+  r.resource_name = where.name;
+  r.configuration_keys.reset();
+  if (!keys.empty()) r.configuration_keys = keys;
+}
+
+}  // namespace
+
+Result<ConfigDescription> describe_configs(Session& session, const ConfigResource& resource,
+                                           const std::vector<std::string>& keys) {
+  const WireResource where = wire_resource(resource);
+  wire::DescribeConfigsRequest request;
+  request.include_synonyms = true;
+  request.include_documentation = true;
+  add_resource(where, keys, request);
+  TRY_ASSIGN(auto response, session.call(where.target, std::move(request)));
+  if (response.results.empty()) return Error(ErrorCode::corrupt, "the broker's response is empty");
+  TRY(status_of_result(response.results[0]));
+  return std::move(response.results[0]);
+}
+
+Status describe_topic_configs(Session& session, const std::vector<std::string>& topics,
+                              const std::vector<std::string>& keys,
+                              const std::function<Status(const ConfigDescription&)>& take) {
+  const size_t per_request = keys.empty() ? 100 : 1'000;
+  for (const auto part : topics | std::views::chunk(per_request)) {
+    wire::DescribeConfigsRequest request;
+    request.include_synonyms = true;
+    for (const std::string& topic : part) add_resource({kTopicResource, topic, Target::any()}, keys, request);
+    TRY_ASSIGN(const auto response, session.call(Target::any(), std::move(request)));
+    for (const ConfigDescription& described : response.results) TRY(take(described));
+  }
+  return {};
+}
+
+Result<std::map<std::string, std::map<std::string, std::string>>> own_configs(
+    Session& session, const std::vector<std::string>& topics) {
+  std::map<std::string, std::map<std::string, std::string>> out;
+  TRY(describe_topic_configs(session, topics, {}, [&](const ConfigDescription& described) {
+    for (const auto& config : described.configs) {
+      if (config.config_source == kSetOnTopic)
+        out[described.resource_name][config.name] = config.value.value_or("");
+    }
+    return status_of_result(described);
+  }));
+  return out;
+}
+
+Result<std::map<std::string, std::string>> config_of_topics(Session& session,
+                                                            const std::vector<std::string>& topics,
+                                                            const std::string& key) {
+  std::map<std::string, std::string> out;
+  TRY(describe_topic_configs(session, topics, {key}, [&](const ConfigDescription& described) {
+    for (const auto& config : described.configs) out[described.resource_name] = config.value.value_or("");
+    return Status();
+  }));
+  return out;
+}
+
+Status change_configs(Session& session, const ConfigResource& resource, const ConfigChanges& changes,
+                      bool validate_only) {
+  const WireResource where = wire_resource(resource);
+  wire::IncrementalAlterConfigsRequest request;
+  request.validate_only = validate_only;
+  add_changes(where, changes, request);
   TRY(session.change(std::move(request), &wire::IncrementalAlterConfigsResponse::responses, where.target));
   return {};
+}
+
+Result<std::set<std::string>> change_topic_configs(Session& session, const ChangesByTopic& changes,
+                                                   bool validate_only) {
+  wire::IncrementalAlterConfigsRequest request;
+  request.validate_only = validate_only;
+  for (const auto& [topic, of_topic] : changes)
+    add_changes({kTopicResource, topic, Target::any()}, of_topic, request);
+  TRY_ASSIGN(const auto response, session.call(Target::any(), std::move(request)));
+  std::set<std::string> accepted;
+  for (const auto& result : response.responses) {
+    if (result.error_code == 0) accepted.insert(result.resource_name);
+  }
+  return accepted;
 }
 
 }  // namespace millrace::client

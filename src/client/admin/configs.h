@@ -21,12 +21,19 @@ inline constexpr int8_t kSetOnTopic = 1;
 
 /// Keys with their new values; nullopt restores the default.
 using ConfigChanges = std::vector<std::pair<std::string, std::optional<std::string>>>;
+using ChangesByTopic = std::map<std::string, ConfigChanges>;
+using ConfigDescription = wire::DescribeConfigsResponse::DescribeConfigsResult;
 
 /// The values of `keys` (empty: of all keys), with their synonyms. Errors: the broker's code for the resource.
-Result<wire::DescribeConfigsResponse::DescribeConfigsResult> describe_configs(
-    Session& session, const ConfigResource& resource, const std::vector<std::string>& keys = {});
-/// The keys that are set on the topic itself. Errors: those of describe_configs().
-Result<std::map<std::string, std::string>> own_configs(Session& session, const std::string& topic);
+Result<ConfigDescription> describe_configs(Session& session, const ConfigResource& resource,
+                                           const std::vector<std::string>& keys = {});
+/// The same for many topics, without documentation. Errors: those of Session::call() and of `take`.
+Status describe_topic_configs(Session& session, const std::vector<std::string>& topics,
+                              const std::vector<std::string>& keys,
+                              const std::function<Status(const ConfigDescription&)>& take);
+/// By topic, the keys that are set on the topic itself. Errors: the broker's code for a topic.
+Result<std::map<std::string, std::map<std::string, std::string>>> own_configs(
+    Session& session, const std::vector<std::string>& topics);
 /// The value of one key, by topic. Leaves out the topics that the broker does not describe. Errors: those of
 /// Session::call().
 Result<std::map<std::string, std::string>> config_of_topics(Session& session,
@@ -35,5 +42,8 @@ Result<std::map<std::string, std::string>> config_of_topics(Session& session,
 /// Applies all changes or none (KIP-339). Errors: the broker's code for the resource.
 Status change_configs(Session& session, const ConfigResource& resource, const ConfigChanges& changes,
                       bool validate_only = false);
+/// The same in one request for several topics. Returns those that were accepted. Errors: those of Session::call().
+Result<std::set<std::string>> change_topic_configs(Session& session, const ChangesByTopic& changes,
+                                                   bool validate_only);
 
 }  // namespace millrace::client

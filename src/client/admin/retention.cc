@@ -1,9 +1,11 @@
 #include "client/admin/retention.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "base/strings/text.h"
 #include "client/admin/group_description.h"
+#include "client/admin/log_dirs.h"
 #include "client/admin/records.h"
 
 namespace millrace::client {
@@ -61,64 +63,98 @@ std::string inherited_value(const wire::DescribeConfigsResponse::DescribeConfigs
   return key.name == "retention.ms" ? "604800000" : key.value.value_or("");
 }
 
-}  // namespace
+struct RetentionChange {
+  Retention before;
+  Retention after;
 
-Result<int64_t> offsets_deleted_by(Session& session, const std::string& topic, const ConfigChanges& changes,
-                                   const PartitionBytes& sizes) {
+  /// The records of a compacted topic are meant to stay, even if all of them are still young.
+  bool affects_all() const {
+    return after.compacts_more_than(before) || (before.compacts && !before.expires() && after.expires());
+  }
+};
+
+Result<std::map<std::string, RetentionChange>> retention_changes(Session& session,
+                                                                 const ChangesByTopic& changes) {
   const std::vector<std::string> keys = {"cleanup.policy",      "retention.ms",
                                          "retention.bytes",     "min.compaction.lag.ms",
                                          "delete.retention.ms", "remote.storage.enable"};
-  if (std::ranges::none_of(changes,
-                           [&](const auto& change) { return std::ranges::contains(keys, change.first); }))
-    return 0;
-  TRY_ASSIGN(const auto described, describe_configs(session, {.topic = topic}, keys));
-  RetentionValues now, then;
-  for (const auto& key : described.configs) {
-    then[key.name] = now[key.name] = key.value.value_or("");
-    for (const auto& [name, value] : changes) {
-      if (name == key.name) then[name] = value ? *value : inherited_value(key);
-    }
+  std::vector<std::string> topics;
+  for (const auto& [topic, of_topic] : changes) {
+    if (std::ranges::any_of(of_topic,
+                            [&](const auto& change) { return std::ranges::contains(keys, change.first); }))
+      topics.push_back(topic);
   }
-  const Retention before(now), after(then);
+  std::map<std::string, RetentionChange> out;
+  const auto take = [&](const ConfigDescription& described) -> Status {
+    TRY(status_of_result(described));
+    const auto of_topic = changes.find(described.resource_name);
+    if (of_topic == changes.end()) return Error(ErrorCode::corrupt, "the broker has described another topic");
+    RetentionValues now, then;
+    for (const auto& key : described.configs) {
+      then[key.name] = now[key.name] = key.value.value_or("");
+      for (const auto& [name, value] : of_topic->second) {
+        if (name == key.name) then[name] = value ? *value : inherited_value(key);
+      }
+    }
+    out.emplace(described.resource_name, RetentionChange{Retention(now), Retention(then)});
+    return {};
+  };
+  TRY(describe_topic_configs(session, topics, keys, take));
+  return out;
+}
 
-  TRY_ASSIGN(const TopicInfo info, session.topic(topic));
+}  // namespace
+
+Result<std::map<std::string, int64_t>> offsets_deleted_by(Session& session, const ChangesByTopic& changes) {
+  TRY_ASSIGN(const auto topics, retention_changes(session, changes));
+  std::map<std::string, int64_t> totals;
+  if (topics.empty()) return totals;
+  TRY_ASSIGN(const ClusterView view,
+             session.metadata(topics | std::views::keys | std::ranges::to<std::vector>()));
   Partitions partitions;
+  Partitions untiered;
+  PartitionsByTopic to_weigh;
   std::map<TopicPartition, int64_t> oldest_kept_ms;
-  for (const PartitionInfo& p : info.partitions) {
-    partitions.push_back({topic, p.id});
-    if (after.ms < before.ms)
-      oldest_kept_ms[{topic, p.id}] = std::max<int64_t>(session.wall_ms() - after.ms, 0);
+  for (const auto& [topic, change] : topics) {
+    const auto& [before, after] = change;
+    const TopicInfo* info = view.topic(topic);
+    if (info == nullptr) return Error(ErrorCode::unknown_topic_or_partition, topic);
+    for (const PartitionInfo& p : info->partitions) {
+      partitions.push_back({topic, p.id});
+      if (after.ms < before.ms)
+        oldest_kept_ms[{topic, p.id}] = std::max<int64_t>(session.wall_ms() - after.ms, 0);
+      if (before.is_tiered && !after.is_tiered) untiered.push_back({topic, p.id});
+      // The sizes are those on the brokers' disks, and so too small for a tiered topic.
+      if (after.bytes < before.bytes && !before.is_tiered) to_weigh[topic].insert(p.id);
+    }
   }
   TRY_ASSIGN(const auto starts, log_offsets(session, partitions, kEarliest));
   TRY_ASSIGN(const auto ends, log_offsets(session, partitions, kLatest));
   TRY_ASSIGN(const PartitionOffsets first_kept,
              oldest_kept_ms.empty() ? PartitionOffsets() : offsets_at(session, oldest_kept_ms));
-  TRY_ASSIGN(const auto new_starts, before.is_tiered && !after.is_tiered
-                                        ? log_offsets(session, partitions, kEarliestLocal)
-                                        : starts);
-  // The sizes are those on the brokers' disks, and so too small for a tiered topic.
-  const std::map<int32_t, int64_t> bytes =
-      after.bytes < before.bytes && !before.is_tiered ? sizes() : std::map<int32_t, int64_t>();
+  TRY_ASSIGN(const auto local_starts,
+             untiered.empty() ? decltype(starts)() : log_offsets(session, untiered, kEarliestLocal));
+  TRY_ASSIGN(const ReplicaSizes sizes,
+             to_weigh.empty() ? ReplicaSizes() : replica_sizes(session, view, to_weigh));
 
-  // The records of a compacted topic are meant to stay, even if all of them are still young.
-  const bool affects_all =
-      after.compacts_more_than(before) || (before.compacts && !before.expires() && after.expires());
-  int64_t total = 0;
   for (const auto& [where, start] : starts) {
+    const RetentionChange& change = topics.at(where.topic);
     const int64_t all = std::max<int64_t>(ends.at(where) - start, 0);
-    int64_t deleted = affects_all ? all : new_starts.at(where) - start;
+    int64_t deleted = change.affects_all()           ? all
+                      : local_starts.contains(where) ? local_starts.at(where) - start
+                                                     : 0;
     if (const auto kept = first_kept.find(where); kept != first_kept.end())
       deleted = std::max(deleted, kept->second.error == ErrorCode::none && kept->second.offset >= 0
                                       ? kept->second.offset - start
                                       : all);
-    const int64_t size = bytes.contains(where.partition) ? bytes.at(where.partition) : INT64_MAX;
-    if (after.bytes < std::min(before.bytes, size)) {
-      const double kept_share = static_cast<double>(after.bytes) / static_cast<double>(size);
+    const int64_t size = partition_size(sizes, where).value_or(INT64_MAX);
+    if (change.after.bytes < std::min(change.before.bytes, size)) {
+      const double kept_share = static_cast<double>(change.after.bytes) / static_cast<double>(size);
       deleted = std::max(deleted, all - static_cast<int64_t>(kept_share * static_cast<double>(all)));
     }
-    total += deleted;
+    if (deleted > 0) totals[where.topic] += deleted;
   }
-  return total;
+  return totals;
 }
 
 }  // namespace millrace::client

@@ -128,6 +128,21 @@ def test_the_first_acl_does_not_lock_the_caller_out(folder):
         apply(node, {"acls": acls}, says=MATCHES)
 
 
+def test_many_topics_share_requests(node):
+    def requests():
+        counts = re.findall(r'millrace_requests_total{api="(?:.*Configs|CreateTopics|ListOffsets)"} (\d+)', node.metrics())
+        return sum(map(int, counts))
+
+    before = requests()
+    for retention in ("9000000", "8000000"):
+        topics = {f"t{i}": {"partitions": 1, "replication_factor": 1, "config": {"retention.ms": retention}} for i in range(250)}
+        apply(node, {"topics": topics})
+        assert exported(node)["topics"] == topics
+    assert 0 < requests() - before < 100
+    topics["t170"]["config"]["segment.bytes"] = "1"
+    apply(node, {"topics": topics}, code=REFUSED, says="topics: t170: ")
+
+
 def test_the_size_of_a_file(node):
     comments = "# " + "x" * 1021 + "\n"
     apply(node, comments * 3000 + "topics:\n  large: {partitions: 1}\n", says="large")

@@ -69,7 +69,8 @@ Content read_content(StoreWorld& world, Site& site) {
   if (const auto found = offsets.find({"in", 0}); found != offsets.end())
     content.group_offset = found->second.offset;
   if (site.image()->topic("tmp") == nullptr) return content;
-  content.tmp_settings = *world.insist("settings", [&] { return client::own_configs(site, "tmp"); });
+  content.tmp_settings =
+      (*world.insist("settings", [&] { return client::own_configs(site, {"tmp"}); }))["tmp"];
   if (content.tmp_settings->empty()) {
     const int64_t start =
         *world.insist("a start", [&] { return client::log_offset(site, {"tmp", 0}, client::kEarliest); });

@@ -183,15 +183,8 @@ Answer preview_configs(const Call& call) {
   TRY_ASSIGN(const client::TopicInfo topic, call.topic());
   TRY_ASSIGN(const client::ConfigChanges changes, changes_in_body(call));
   TRY(client::change_configs(call.session(), {.topic = topic.name}, changes, true));
-  TRY_ASSIGN(const client::ClusterView view, call.session().metadata(std::vector<std::string>()));
-  TRY_ASSIGN(const int64_t deleted, client::offsets_deleted_by(call.session(), topic.name, changes, [&] {
-               std::map<int32_t, int64_t> bytes;
-               const std::vector<int64_t> sizes = sizes_of(call.session(), view, {&topic})[topic.name];
-               for (size_t i = 0; i < sizes.size(); ++i) {
-                 if (sizes[i] >= 0) bytes[topic.partitions[i].id] = sizes[i];
-               }
-               return bytes;
-             }));
+  TRY_ASSIGN(auto by_topic, client::offsets_deleted_by(call.session(), {{topic.name, changes}}));
+  const int64_t deleted = by_topic[topic.name];
   if (deleted > 0) TRY(client::check_not_service_topic(call.session(), topic.name));
   TRY_ASSIGN(auto segment_ms, client::config_of_topics(call.session(), {topic.name}, "segment.ms"));
   return json_answer({{"deleted", deleted}, {"segment_ms", segment_ms[topic.name]}});
