@@ -33,6 +33,32 @@ SELECT k FROM t WHERE k NOT IN ('a', 'b') AND k = LCASE(k);
 SELECT 1 FROM t LIMIT 2;
 --@rows: [1], [1]
 
+--@test: a range of keys is read alone
+CREATE TABLE t AS SELECT k, SUM(n) AS total FROM s GROUP BY k;
+EXPLAIN SELECT k FROM t WHERE k <= 'b';
+--@answer: [ RANGE_SCAN ]
+SELECT k FROM t WHERE k <= 'b';
+--@rows: ["a"], ["b"]
+SELECT k FROM t WHERE k BETWEEN 'aa' AND 'z' AND 'c' > k;
+--@rows: ["b"]
+SELECT k FROM t WHERE k > 'c' AND k < 'a';
+--@rows:
+SELECT k FROM t WHERE k < 'b' OR k > 'b';
+--@rows: ["a"], ["c"]
+
+--@test: a range of numbers can have both signs
+CREATE TABLE t AS SELECT n - 4 AS d, COUNT(*) FROM s GROUP BY n - 4;
+EXPLAIN SELECT d FROM t WHERE d < 4;
+--@answer: [ RANGE_SCAN ]
+SELECT d FROM t WHERE d < 4;
+--@rows: [-2], [-3], [0]
+SELECT d FROM t WHERE d >= -2;
+--@rows: [-2], [0], [12], [4]
+SELECT d FROM t WHERE d BETWEEN -9 AND -3;
+--@rows: [-3]
+SELECT d FROM t WHERE d > 0 AND d < 12.5;
+--@rows: [12], [4]
+
 --@test: keys of several columns, whatever the format of the topic
 CREATE TABLE t WITH (KEY_FORMAT='PROTOBUF') AS SELECT k, n % 2 AS odd, SUM(n) FROM s GROUP BY k, n % 2;
 EXPLAIN SELECT * FROM t WHERE k IN ('a', 'b') AND odd IN (0, 1);

@@ -49,8 +49,8 @@ void TableReader::scan_keys(KeyValueStore& store, StoreVisitor visit) {
     if (const auto row = store.get(*query_.key)) visit({*query_.key, row->value, row->timestamp});
     return;
   }
-  const Bytes from = resume_;
-  store.scan(from, std::nullopt, [&](const StoreEntry& entry) {
+  const Bytes from = std::max(resume_, query_.from_key);
+  store.scan(from, query_.to_key, [&](const StoreEntry& entry) {
     if (visit(entry)) return true;
     resume_ = to_bytes(entry.key);
     resume_.push_back(0);  // the least key after it

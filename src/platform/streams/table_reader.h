@@ -10,6 +10,9 @@ class TaskState;
 struct TableQuery {
   /// In the store's key format, without a window; its murmur2 hash gives the partition. Absent: all keys.
   std::optional<Bytes> key{};
+  // Without `key`, for a table without windows: only the keys with from_key <= key < to_key, as unsigned bytes.
+  Bytes from_key{};
+  std::optional<Bytes> to_key{};
   // For a windowed table. Both bounds are included.
   int64_t start_min_ms = 0;
   int64_t start_max_ms = INT64_MAX;

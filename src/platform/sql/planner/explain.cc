@@ -65,7 +65,9 @@ Explanation explain_lookup(const Selection& selection) {
   const std::string store = fmt::format("store {} of {}", lookup.store, lookup.query_id);
   const std::string read =
       !lookup.reads.empty() && !lookup.reads[0].key
-          ? explained_step("TABLE_SCAN", store)
+          ? explained_step(
+                lookup.reads[0].to_key || !lookup.reads[0].from_key.empty() ? "RANGE_SCAN" : "TABLE_SCAN",
+                store)
           : explained_step("KEY_LOOKUP", fmt::format("Keys: {} | {}", lookup.reads.size(), store));
   return {.columns = selection.columns,
           .sources = selection.sources,

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "platform/sql/execution/steps.h"
+#include "platform/sql/expression/values.h"
 #include "platform/sql/formats/row_codec.h"
 #include "platform/sql/planner/analyzer.h"
 #include "platform/sql/planner/from_clause.h"
@@ -30,8 +31,8 @@ class LookupPlanner {
   /// `columns` name the key that the store has in `encoding`.
   std::vector<streams::TableQuery> reads(const std::vector<SqlField>& columns, const Encoding& encoding) {
     streams::TableQuery read;
-    narrow(where_, "WINDOWSTART", read.start_min_ms, read.start_max_ms);
-    narrow(where_, "WINDOWEND", read.end_min_ms, read.end_max_ms);
+    narrow_times("WINDOWSTART", read.start_min_ms, read.start_max_ms);
+    narrow_times("WINDOWEND", read.end_min_ms, read.end_max_ms);
     std::vector<std::vector<Value>> choices;
     size_t count = 1;
     for (const SqlField& column : columns) {
@@ -59,12 +60,58 @@ class LookupPlanner {
     return lookups;
   }
 
+  /// Instead of a scan of a table without windows, for keys whose bytes have their order.
+  std::vector<streams::TableQuery> ranges(const SqlField& column, const Encoding& encoding) {
+    const TypeId type = column.type.id();
+    const bool is_number = type == TypeId::integer || type == TypeId::bigint;
+    if (encoding.format != DataFormat::kafka || encoding.columns[0].type.id() != type ||
+        !(is_number || type == TypeId::string || type == TypeId::bytes))
+      return {{}};
+    const Bounds bounds = bounds_of(column.name, column.type);
+    if (bounds.least.is_null() && bounds.most.is_null()) return {{}};
+    const std::unique_ptr<RowCodec> codec = make_codec(encoding, nullptr);
+    const auto bytes_of = [&](Value key) {
+      Bytes bytes;
+      return !key.is_null() && codec->encode(Value::record({&key, 1}), bytes) ? std::optional(bytes)
+                                                                              : std::nullopt;
+    };
+    std::vector<streams::TableQuery> found;
+    const auto add = [&](Bounds range) {
+      if (!range.least.is_null() && !range.most.is_null() && compare_values(range.least, range.most) > 0)
+        return;
+      streams::TableQuery& read = found.emplace_back();
+      read.from_key = bytes_of(range.least).value_or(Bytes());
+      read.to_key = bytes_of(range.most);
+      if (read.to_key) read.to_key->push_back(0);  // the least key after it
+    };
+    if (!is_number) {
+      add(bounds);
+      return found;
+    }
+    // As bytes, the negative numbers come after the others.
+    const int64_t largest = type == TypeId::integer ? INT32_MAX : INT64_MAX;
+    add(bounds.within(Value::integer(-largest - 1), Value::integer(-1)));
+    add(bounds.within(Value::integer(0), Value::integer(largest)));
+    return found;
+  }
+
  private:
   using Kind = ast::ExpressionKind;
   using Candidates = std::optional<std::vector<Value>>;  // absent: any value
   // Beyond these, the table is scanned.
   static constexpr size_t kKeysMax = 10'000;
   static constexpr size_t kKeyBytesMax = 4 << 20;
+
+  /// Both are included. Null: there is no such bound.
+  struct Bounds {
+    Value least{};
+    Value most{};
+
+    Bounds within(Value low, Value high) const {
+      return {!low.is_null() && (least.is_null() || compare_values(low, least) > 0) ? low : least,
+              !high.is_null() && (most.is_null() || compare_values(high, most) < 0) ? high : most};
+    }
+  };
 
   Candidates candidates(const ast::Expression& condition, const SqlField& column) {
     const std::span<const ast::Expression> operands = condition.operands;
@@ -95,20 +142,35 @@ class LookupPlanner {
     return values;
   }
 
-  void narrow(const ast::Expression& condition, std::string_view bound, int64_t& least, int64_t& most) {
+  void narrow_times(std::string_view column, int64_t& least, int64_t& most) {
+    const auto time_of = [](Value bound) {
+      return std::clamp<int64_t>(bound.as_integer(), 0, streams::kTimeMsMax);
+    };
+    const Bounds bounds = bounds_of(column, TypeId::bigint);
+    if (!bounds.least.is_null()) least = time_of(bounds.least);
+    if (!bounds.most.is_null()) most = time_of(bounds.most);
+  }
+
+  Bounds bounds_of(std::string_view column, const SqlType& type) {
+    Bounds bounds;
+    narrow(where_, column, type, bounds);
+    return bounds;
+  }
+
+  void narrow(const ast::Expression& condition, std::string_view column, const SqlType& type,
+              Bounds& bounds) {
     const std::vector<ast::Expression>& operands = condition.operands;
-    const auto time_or = [&](const ast::Expression& expression, int64_t fallback) {
-      const Candidates time = values_of({&expression, 1}, TypeId::bigint);
-      return time && !time->empty() ? std::clamp<int64_t>(time->front().as_integer(), 0, streams::kTimeMsMax)
-                                    : fallback;
+    const auto constant = [&](const ast::Expression& expression) {
+      const Candidates value = values_of({&expression, 1}, type);
+      return value && !value->empty() ? value->front() : Value();
     };
     const auto ordered = [&](const ast::Expression& low, const ast::Expression& high) {
-      if (is_column(high, bound)) least = std::max(least, time_or(low, least));
-      if (is_column(low, bound)) most = std::min(most, time_or(high, most));
+      if (is_column(high, column)) bounds = bounds.within(constant(low), {});
+      if (is_column(low, column)) bounds = bounds.within({}, constant(high));
     };
     const Kind kind = condition.kind;
     if (kind == Kind::logical_and) {
-      for (const ast::Expression& operand : operands) narrow(operand, bound, least, most);
+      for (const ast::Expression& operand : operands) narrow(operand, column, type, bounds);
     }
     if (kind == Kind::equal || kind == Kind::less || kind == Kind::less_equal || kind == Kind::between)
       ordered(operands[0], operands.back());
@@ -216,9 +278,10 @@ Result<TableLookup> plan_lookup(const ast::Query& query, const std::shared_ptr<c
   for (const SqlField& column : table.key.columns) TRY(check_key_constants(where, column, constants));
   // The store has the columns of which ROWKEY is the text. No condition names a column without a name.
   const std::vector<SqlField> key = keeper->plan->key_as_text ? std::vector<SqlField>(1) : table.key.columns;
+  LookupPlanner planner(where, constants);
   TableLookup lookup{.query_id = keeper->id,
                      .store = keeper->plan->keeps_rows ? kRowsStore : result_store(*keeper->plan),
-                     .reads = LookupPlanner(where, constants).reads(key, keeper->plan->key),
+                     .reads = planner.reads(key, keeper->plan->key),
                      .make_reader = [keeper, pull] { return make_store_reader(*keeper->plan, *pull); }};
   const auto stays_as_produced = [](const PlanInput& read) {
     return read.keyed && !key_bytes_can_differ(*read.source);
@@ -226,13 +289,16 @@ Result<TableLookup> plan_lookup(const ast::Query& query, const std::shared_ptr<c
   const QueryPlan& kept = *keeper->plan;
   lookup.placed = kept.places_keys || (kept.grouping && !kept.grouping->keys.empty()) ||
                   std::ranges::none_of(kept.inputs, stays_as_produced);
-  if (lookup.reads.empty() || lookup.reads[0].key ||
-      (is_range_scan(where, table) && plan_flag(environment, "ksql.query.pull.range.scan.enabled")) ||
-      plan_flag(environment, "ksql.query.pull.table.scan.enabled"))
-    return lookup;
-  return refusal(query.position,
-                 "This query needs a table scan. Compare each key column with = or IN, or SET "
-                 "'ksql.query.pull.table.scan.enabled'='true'.");
+  if (lookup.reads.empty() || lookup.reads[0].key) return lookup;
+  if (!(is_range_scan(where, table) && plan_flag(environment, "ksql.query.pull.range.scan.enabled")) &&
+      !plan_flag(environment, "ksql.query.pull.table.scan.enabled")) {
+    return refusal(query.position,
+                   "This query needs a table scan. Compare each key column with = or IN, or SET "
+                   "'ksql.query.pull.table.scan.enabled'='true'.");
+  }
+  if (!table.windowed() && !kept.key_as_text && key.size() == 1)
+    lookup.reads = planner.ranges(key[0], kept.key);
+  return lookup;
 }
 
 Result<Selection> plan_in_dialect(const ast::Query& query, const Environment& environment) {

@@ -13,7 +13,7 @@ struct TableLookup {
 
   std::string query_id{};  ///< of the persistent query that has the store
   std::string store{};
-  /// One for each distinct key, possibly none; or one without a key, for all partitions.
+  /// One for each distinct key, possibly none; or ranges of keys, for all partitions.
   std::vector<streams::TableQuery> reads{};
   std::function<Reader()> make_reader{};
   bool placed = true;  ///< false: a key can be in any partition of the store
