@@ -38,6 +38,14 @@ struct StoreUrl {
   std::string prefix{};  ///< empty, or with a slash at its end
 };
 
+template <class T>
+Result<T> with_advice(Result<T> result) {
+  if (result.code() != ErrorCode::permission_denied) return result;
+  return Error(result.code(),
+               result.error().message +
+                   ". Check the brokers' login, and their rights in docs/operating/object-stores.md");
+}
+
 class PrefixedStore final : public io::BlockingStore, public connect::RequestContext {
  public:
   PrefixedStore(std::string prefix, Trace trace) : prefix_(std::move(prefix)), trace_(std::move(trace)) {}
@@ -50,16 +58,17 @@ class PrefixedStore final : public io::BlockingStore, public connect::RequestCon
     body.reserve(content.size());
     for (const Payload::Piece& part : content.pieces()) body += as_text(std::get<Slice>(part).view());
     s3::Upload upload{prefix_ + key};
-    return bucket_->complete(upload, std::move(body));
+    return with_advice(bucket_->complete(upload, std::move(body)));
   }
   Result<Slice> get(const std::string& key, uint64_t position, size_t size) override {
-    TRY_ASSIGN(std::string body, bucket_->read(prefix_ + key, position, size));
+    TRY_ASSIGN(std::string body, with_advice(bucket_->read(prefix_ + key, position, size)));
     const auto owner = std::make_shared<const std::string>(std::move(body));
     return Slice(owner, as_bytes(*owner));
   }
   Result<io::ObjectListing> list(const std::string& folder, const std::string& after) override {
-    TRY_ASSIGN(io::ObjectListing listing,
-               bucket_->list(prefix_ + folder, after.empty() ? "" : prefix_ + after, folder.empty()));
+    TRY_ASSIGN(
+        io::ObjectListing listing,
+        with_advice(bucket_->list(prefix_ + folder, after.empty() ? "" : prefix_ + after, folder.empty())));
     for (auto& object : listing.objects) object.key.erase(0, prefix_.size());
     listing.next.erase(0, prefix_.size());
     return listing;
