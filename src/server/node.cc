@@ -12,6 +12,7 @@
 
 #include "broker/cluster/credentials.h"
 #include "broker/cluster/safe_stop.h"
+#include "io/copied_directory.h"
 #include "io/marked_store.h"
 #include "io/text_file.h"
 #include "millrace/version.h"
@@ -209,6 +210,9 @@ Status Node::start(const std::function<bool()>& give_up) {
     server_->drop_connections();
     return status;
   }
+  if (const Status recorded = object_store_ ? io::record_disk_identity(config_.log_dirs.front()) : Status();
+      !recorded)
+    trace_.warn("a copy of this node's disks will not be recognized: {}", recorded.error().message);
   (void)networks_->reload();  // the metadata may name other key stores; a failure has been logged
   server_->serve();
   announce(begun_ns);
@@ -231,6 +235,7 @@ Status Node::run_start(const std::function<bool()>& give_up) {
   TRY(bind_listeners());
   TRY(listen_admin());
   TRY_ASSIGN(broker::BrokerConfig of_broker, broker_config());
+  if (object_store_) TRY(io::notice_copy(config_.log_dirs.front()));
   server_->make_broker(std::move(of_broker));
   register_process_metrics();
   register_problem_metrics();

@@ -49,6 +49,15 @@ const StoredPoint* newest_up_to(const StoredPoints& points, int64_t at_ms) {
 
 }  // namespace
 
+Ancestry with_continuation(const Ancestry& own, meta::TimelineId id) {
+  const auto last = std::ranges::find(own, id, &meta::Timeline::id);
+  ASSERT(last != own.end() || id == meta::kRootTimeline);
+  Ancestry ancestry(own.begin(), last == own.end() ? own.begin() : last + 1);
+  if (ancestry.size() == meta::Timelines::kMax) ancestry.erase(ancestry.begin());
+  ancestry.push_back({continuation_of(id), INT64_MAX});
+  return ancestry;
+}
+
 Ownership ownership_of(const meta::Timelines& own, const Claims& claims) {
   Ownership ownership;
   for (const auto& [id, size] : claims.sizes) {
@@ -80,11 +89,18 @@ std::vector<History> histories_of(const std::vector<Ancestry>& claimed,
                                   const std::set<meta::TimelineId>& retired, const StoredPoints& points) {
   if (points.empty()) return {};
   if (claimed.empty()) return {{meta::kRootTimeline, false, points}};
-  std::set<meta::TimelineId> parents;
+  std::map<meta::TimelineId, std::set<meta::TimelineId>> children;
   for (const Ancestry& ancestry : claimed) {
     ASSERT(!ancestry.empty());
-    for (size_t i = 0; i + 1 < ancestry.size(); ++i) parents.insert(ancestry[i].id);
+    meta::TimelineId parent = meta::kRootTimeline;
+    for (const meta::Timeline& timeline : ancestry)
+      children[std::exchange(parent, timeline.id)].insert(timeline.id);
   }
+  // A claim on behalf of the original is also replaced when both the original and the copy have their own.
+  const auto is_replaced = [&](meta::TimelineId id) {
+    const auto siblings = children.find(continuation_of(id));
+    return children.contains(id) || (siblings != children.end() && siblings->second.size() > 2);
+  };
   std::map<meta::TimelineId, History> histories;
   const auto add = [&](meta::TimelineId id, const StoredPoint& point) {
     histories.try_emplace(id, History{id, retired.contains(id)}).first->second.points.push_back(point);
@@ -92,7 +108,7 @@ std::vector<History> histories_of(const std::vector<Ancestry>& claimed,
   for (const StoredPoint& point : points) {
     bool has_history = false;
     for (const Ancestry& ancestry : claimed) {
-      if (parents.contains(ancestry.back().id) || !is_point_of(ancestry, point.name)) continue;
+      if (is_replaced(ancestry.back().id) || !is_point_of(ancestry, point.name)) continue;
       add(ancestry.back().id, point);
       has_history = true;
     }
@@ -122,8 +138,7 @@ Result<History> choose_history(const std::vector<History>& histories, meta::Time
   return Error(
       ErrorCode::invalid_request,
       "Several copies of that cluster have used its folder, and have different restore points. Choose one of "
-      "the "
-      "timelines " +
+      "the timelines " +
           list +
           " with --timeline. `millrace backup timelines --from CLUSTER` shows their newest points, and "
           "`millrace backup verify --from CLUSTER --timeline ID` their topics.");

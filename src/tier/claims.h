@@ -13,11 +13,14 @@ namespace millrace::tier {
 
 using Ancestry = std::vector<meta::Timeline>;
 
-/// Stands for a history that has continued in the timeline `id` after this cluster's disks were copied, and has no claim of its
-/// own. Whoever finds its objects claims it on its behalf.
+/// Stands for a history that has stayed in the timeline `id` when this cluster's disks were copied, and has no claim of its own.
+/// A cluster that finds its objects, or runs on a copy of its disks, claims it on its behalf.
 constexpr meta::TimelineId continuation_of(meta::TimelineId id) {
   return meta::TimelineId(~id.v);
 }
+
+/// The ancestry of the history that has stayed in the timeline `id` of `own`, and has all its points.
+Ancestry with_continuation(const Ancestry& own, meta::TimelineId id);
 
 /// A listing of the claims.
 struct Claims {

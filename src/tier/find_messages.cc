@@ -29,7 +29,7 @@ Bytes FindReply::encode() const {
 
 Result<FindReply> FindReply::decode(ByteView bytes) {
   internal::v1::FindReply message;
-  if (!parse_protobuf(bytes, message) || message.verdict() > std::to_underlying(Verdict::missing))
+  if (!parse_protobuf(bytes, message) || message.verdict() > std::to_underlying(Verdict::found_again))
     return Error(ErrorCode::corrupt, "this is not the result of a search for an object");
   return FindReply{static_cast<Verdict>(message.verdict()), message.problem()};
 }

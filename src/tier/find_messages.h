@@ -20,7 +20,8 @@ struct FindRequest {
 };
 
 struct FindReply {
-  enum class Verdict : uint8_t { unknown, found, missing };
+  /// `found_again`: the receiver's process has also met an earlier process of the asker. Needs meta::kFormatTimelines.
+  enum class Verdict : uint8_t { unknown, found, missing, found_again };
   Verdict verdict = Verdict::unknown;  ///< while it is unknown, the asker repeats the request
   std::string problem{};               ///< why the receiver cannot search; empty if it only needs more time
 

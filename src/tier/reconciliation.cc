@@ -62,7 +62,7 @@ Task<> claim_continuations(const LeaderContext& leader, const LeaderPast& past,
       if (!read && read.code() != ErrorCode::not_found) co_return read.error();
       if (!read || !read->manifest.is_tiered || read->state.end <= *past.first_log_end) continue;
     }
-    Ancestry continuation{{continuation_of(later.name.timeline)}};
+    Ancestry continuation = with_continuation(past.timelines.ancestry, later.name.timeline);
     CO_TRY(co_await store_claim(leader.store, leader.cluster, std::move(continuation)));
   }
   co_return {};

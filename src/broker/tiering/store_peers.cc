@@ -43,6 +43,7 @@ void StorePeers::forget_decommissioned(const meta::Image& image) {
   const auto is_gone = [&](const auto& entry) { return image.broker(entry.first) == nullptr; };
   std::erase_if(witnesses_, [&](const auto& entry) { return is_gone(entry) && !entry.second.is_asked; });
   std::erase_if(searches_, [&](const auto& entry) { return is_gone(entry) && !entry.second.is_running; });
+  std::erase_if(first_met_, is_gone);
 }
 
 void StorePeers::write(const meta::Image& image) {
@@ -95,17 +96,22 @@ void StorePeers::ask(const meta::Broker& broker) {
   Witness& witness = witnesses_[broker.id];
   if (witness.is_asked || witness.key == own_key_) return;
   witness.is_asked = true;
-  const auto on_reply = [this, &witness, key = own_key_,
+  const auto on_reply = [this, &witness, key = own_key_, id = broker.id,
                          incarnation = broker.incarnation](const Result<MutableByteView>& bytes) {
     witness.is_asked = false;
     if (key != own_key_) return;  // an earlier object may be removed already
     const Result<tier::FindReply> reply = bytes ? tier::FindReply::decode(*bytes) : bytes.error();
     witness.is_silent = !reply;
     if (!reply) return;
-    if (reply->verdict != Verdict::unknown)
-      witness = {.incarnation = incarnation, .key = key, .has_found = reply->verdict == Verdict::found};
-    else if (!reply->problem.empty())
-      witness.failure = reply->problem;
+    if (reply->verdict == Verdict::unknown) {
+      if (!reply->problem.empty()) witness.failure = reply->problem;
+      return;
+    }
+    witness = {.incarnation = incarnation,
+               .key = key,
+               .has_found = reply->verdict != Verdict::missing,
+               .knows_earlier_process = reply->verdict == Verdict::found_again};
+    if (witness.has_found) first_met_.try_emplace(id, incarnation);
   };
   nodes_.ask(broker.id, ledger::kFindObjectApi, tier::FindRequest{self_, own_key_}.encode(), kFindRequestMs,
              on_reply);
@@ -121,7 +127,12 @@ tier::FindReply StorePeers::on_request(const meta::Image& image, const tier::Fin
   Search& search = searches_[asker->id];
   if (search.is_running) return {};
   const std::optional<Status> result = search.key == request.key ? search.result : std::nullopt;
-  if (result && result->ok()) return {Verdict::found};
+  if (result && result->ok()) {
+    const auto first = first_met_.find(asker->id);
+    const bool is_again = first != first_met_.end() && first->second != asker->incarnation &&
+                          image.format_level() >= meta::kFormatTimelines;
+    return {is_again ? Verdict::found_again : Verdict::found};
+  }
   if (result && result->code() == ErrorCode::not_found) return {Verdict::missing};
   search = {request.key, std::nullopt, true};
   store_.get(request.key, 0, 1, nullptr, *env_.control_loop, [&search](const Result<Slice>& found) {
@@ -157,6 +168,13 @@ Status StorePeers::check(const meta::Image& image) const {
     has_witness |= witnesses_.contains(id) && witnesses_.at(id).has_found;
   });
   return has_witness || !other ? Status() : unproven(image, *other);
+}
+
+bool StorePeers::has_rejoined(const meta::Image& image) const {
+  return std::ranges::any_of(unfenced_brokers(image), [&](BrokerId id) {
+    const Witness* witness = witness_of(image, id);
+    return witness != nullptr && witness->knows_earlier_process;
+  });
 }
 
 Error StorePeers::unproven(const meta::Image& image, BrokerId id) const {

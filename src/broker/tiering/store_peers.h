@@ -29,6 +29,8 @@ class StorePeers {
   /// Fails unless each other live broker has found an object of this one since both have started, and has missed none since. If
   /// all others are down, one of them must have.
   Status check(const meta::Image& image) const;
+  /// Whether a live broker has also met an earlier process of this one. No process survives the copying of a cluster.
+  bool has_rejoined(const meta::Image& image) const;
   /// Why this broker cannot write to the store, or which live broker has another store or none; empty if neither is the case.
   std::string problem(const meta::Image& image) const;
   /// Why this broker cannot delete its earlier objects; empty if it can. That shows long before the first collection.
@@ -42,6 +44,7 @@ class StorePeers {
     Uuid incarnation{};  // at its last verdict
     std::string key{};   // of that verdict
     bool has_found = false;
+    bool knows_earlier_process = false;
     std::string failure{};  // its reason for giving none since
     bool is_silent = false;
     bool is_asked = false;
@@ -73,6 +76,8 @@ class StorePeers {
   std::string removal_failure_;
   std::map<BrokerId, Witness> witnesses_;
   std::map<BrokerId, Search> searches_;
+  std::map<BrokerId, Uuid>
+      first_met_;  // the first incarnation of each broker that has found an object of this process
 };
 
 }  // namespace millrace::broker

@@ -5,6 +5,7 @@
 #include "broker/request/view_publisher.h"
 #include "broker/tiering/store_peers.h"
 #include "broker/tiering/tier_commit.h"
+#include "io/copied_directory.h"
 #include "tier/remote_log.h"
 
 namespace millrace::broker {
@@ -17,11 +18,21 @@ constexpr int64_t kOthersLookLessOften = 6;  // than the first live broker, beca
 
 constexpr std::string_view kRetiredProblem =
     "another copy of this cluster has taken over its folder in the object store, so this one writes and "
-    "deletes "
-    "nothing there. Stop this copy, or give it a copy of the store. If this one is the original, stop the "
-    "other, and run `millrace backup take-over` here";
+    "deletes nothing there. Stop this copy, or give it a copy of the store. If this one is the original, "
+    "stop the other, and run `millrace backup take-over` here";
 
 }  // namespace
+
+TimelineKeeper::TimelineKeeper(const BrokerEnvironment& env, const BrokerConfig& config,
+                               const ViewPublisher& views, ControllerChannel& controller,
+                               const StorePeers& peers)
+    : env_(env),
+      config_(config),
+      views_(views),
+      controller_(controller),
+      peers_(peers),
+      copied_path_(io::join_path(config.log_dirs.front(), io::kCopiedFile)),
+      owes_claim_(env.disk->exists(copied_path_)) {}
 
 tier::Store TimelineKeeper::store() const {
   return {*env_.control_loop, env_.remote->store};
@@ -82,6 +93,10 @@ tier::Task<meta::TimelineId> TimelineKeeper::claim() {
   // A new claim of a retired copy would stop the deletions of the other one again.
   if (!looked_ms_) CO_TRY(co_await look());
   if (ownership_.is_retired) co_return for_writing();
+  if (owes_claim_) {
+    CO_TRY(peers_.check(views_.image()));
+    CO_TRY(co_await claim_for_original());
+  }
   if (needs_new()) {
     const control::CommitPoints request{.timeline = meta::TimelineId(env_.random->next_u64() | 1),
                                         .parent = views_.image().timelines().current()};
@@ -98,14 +113,33 @@ tier::Task<meta::TimelineId> TimelineKeeper::claim() {
   co_return current;
 }
 
+// Any foreign claim will do, also the one that another broker of this copy has stored.
+tier::Task<> TimelineKeeper::claim_for_original() {
+  CO_TRY_ASSIGN(const tier::Ownership found, co_await look());
+  if (!owes_claim_) co_return {};
+  if (found.foreign.empty() && !peers_.has_rejoined(views_.image())) {
+    const meta::Image& image = views_.image();
+    tier::Ancestry ancestry =
+        tier::with_continuation(image.timelines().ancestry, image.timelines().current());
+    const meta::TimelineId id = ancestry.back().id;
+    CO_TRY(co_await tier::store_claim(store(), image.cluster_id(), std::move(ancestry)));
+    ownership_.foreign.insert(id);  // the listings may lag
+  }
+  CO_TRY(co_await tier::run_on_disk<void>(
+      *env_.disk, *env_.control_loop,
+      [disk = env_.disk, path = copied_path_] { return disk->remove_if_exists(path); }));
+  owes_claim_ = false;
+  co_return {};
+}
+
 tier::Task<tier::Ownership> TimelineKeeper::look(tier::StoredPoints points) {
   const Uuid cluster = views_.image().cluster_id();
   CO_TRY_ASSIGN(tier::Claims claims, co_await tier::list_claims(store(), cluster));
   for (const tier::StoredPoint& point : points) {
     const meta::Timelines& own = views_.image().timelines();
     if (!own.contains(point.name.timeline) || tier::is_point_of(own.ancestry, point.name)) continue;
-    const tier::Ancestry continuation{{tier::continuation_of(point.name.timeline)}};
-    if (claims.sizes.try_emplace(continuation[0].id).second)
+    const tier::Ancestry continuation = tier::with_continuation(own.ancestry, point.name.timeline);
+    if (claims.sizes.try_emplace(continuation.back().id).second)
       CO_TRY(co_await tier::store_claim(store(), cluster, continuation));
   }
   // Another broker may have claimed a timeline that this one's metadata do not show yet.
@@ -123,6 +157,7 @@ tier::Task<tier::Ownership> TimelineKeeper::look(tier::StoredPoints points) {
 
 tier::Task<std::set<meta::TimelineId>> TimelineKeeper::take_over() {
   CO_TRY(meta::check_format_level(views_.image().format_level(), meta::kFormatTimelines));
+  if (owes_claim_) CO_TRY(co_await claim_for_original());
   const Uuid cluster = views_.image().cluster_id();
   CO_TRY_ASSIGN(tier::StoredPoints points, co_await tier::list_points(store(), cluster));
   CO_TRY_ASSIGN(const tier::Ownership found, co_await look(std::move(points)));
@@ -147,10 +182,10 @@ std::string TimelineKeeper::problem() const {
   if (ownership_.foreign.empty()) return {};
   return fmt::format(
       "another copy of this cluster has used its folder in the object store (timeline {}), so no object is "
-      "deleted "
-      "and no restore point expires. If a copy of the disks is running, stop it or give it another "
-      "remote.log.storage.url. Then, or if these disks were restored, run `millrace backup take-over` on the "
-      "cluster that stays. That gives up the records and restore points that only the other copy has",
+      "deleted and no restore point expires. If two copies exist, such as production and staging, remove one "
+      "or give it its own store. Then, or if the only copy runs on restored or moved disks, run `millrace "
+      "backup take-over` on the cluster that keeps this store. That gives up the records and restore points "
+      "that only the other copy has",
       tier::timeline_text(*ownership_.foreign.begin()));
 }
 

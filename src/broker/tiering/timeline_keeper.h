@@ -1,5 +1,8 @@
 // Begins the cluster's timelines (meta/timelines.h), stores their claims, and watches for those of other copies of the cluster
 // (tier/claims.h). Every broker does so, and the controller accepts the first of their requests. Runs on the control loop.
+//
+// An original that is stopped cannot answer a claim. So a broker whose disks are a copy (io/copied_directory.h) first stores one on
+// the original's behalf, unless it has rejoined a cluster that kept running.
 #pragma once
 
 #include "broker/request/broker_config.h"
@@ -14,8 +17,7 @@ class ViewPublisher;
 class TimelineKeeper {
  public:
   TimelineKeeper(const BrokerEnvironment& env, const BrokerConfig& config, const ViewPublisher& views,
-                 ControllerChannel& controller, const StorePeers& peers)
-      : env_(env), config_(config), views_(views), controller_(controller), peers_(peers) {}
+                 ControllerChannel& controller, const StorePeers& peers);
 
   /// Call it about once a second.
   void step();
@@ -42,12 +44,15 @@ class TimelineKeeper {
   tier::Store store() const;
   bool needs_new() const;
   tier::Task<> keep();
+  tier::Task<> claim_for_original();
 
   const BrokerEnvironment& env_;
   const BrokerConfig& config_;
   const ViewPublisher& views_;
   ControllerChannel& controller_;
   const StorePeers& peers_;
+  const std::string copied_path_;
+  bool owes_claim_;                          // for the original of these disks
   std::optional<meta::TimelineId> claimed_;  // the last one that this process has stored
   tier::Ownership ownership_;
   std::optional<int64_t> looked_ms_;  // monotonic

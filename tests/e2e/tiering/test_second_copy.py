@@ -1,4 +1,4 @@
-"""A copy of a broker's disks runs beside the original, with the same object store.
+"""A copy of a broker's disks uses the same object store as the original.
 
 The brokers have default settings, except where a test would otherwise wait for minutes.
 """
@@ -9,8 +9,23 @@ import time
 
 import pytest
 
+from lib.clusters.cluster_under_test import Cluster, Loopback
+from lib.faults import loop_image
 from lib.harness import eventually
-from lib.tiering import EARLIEST, TIERED, TieredBroker, await_local_start, cluster_id, offset, read, with_defaults, write
+from lib.tiering import (
+    COLLECTION_S,
+    EARLIEST,
+    OTHER_COPY,
+    TIERED,
+    TieredBroker,
+    await_local_start,
+    cluster_id,
+    in_folder,
+    offset,
+    read,
+    with_defaults,
+    write,
+)
 
 pytestmark = pytest.mark.tiering
 
@@ -87,6 +102,110 @@ def test_a_copy_deletes_no_objects_and_the_original_takes_over(folder):
             assert production.take_over()
             await_health(staging, "has taken over")
             await_health(production, '"ok"')
+            production.restart()  # a new leader passes the copy's sequence numbers
             eventually(lambda: len(production.objects("piece")) < len(pieces), 30, 0.2)
         production.restart()
         assert read(production.servers, "t") == values
+
+
+@contextlib.contextmanager
+def replaced_by_a_copy(directory):
+    original = directory.rename(directory.with_name("original"))
+    shutil.copytree(original, directory)
+    yield
+    shutil.rmtree(directory)
+    original.rename(directory)
+
+
+@contextlib.contextmanager
+def replaced_by_a_snapshot(image):
+    """The same blocks on another volume."""
+    image.unmount()
+    original, image.file = image.file, shutil.copyfile(image.file, image.file.with_name("snapshot.img"))
+    image.mount()
+    yield
+    image.remove()
+    image.file = original
+    image.mount()
+
+
+def assert_a_copy_leaves_the_stopped_original_alone(broker, as_copy):
+    """The copy has the addresses and paths of the original, like a pod in another Kubernetes cluster."""
+    with broker.start().connect() as c:
+        assert c.create_topic("t", configs=TIERED) == 0
+    values = broker.fill(100, 100)
+    broker.stop()
+    with as_copy:
+        broker.start().await_other_copy()
+        assert broker.tool("topic", "delete", "t", "--yes").returncode == 0
+        time.sleep(2 * COLLECTION_S)
+        broker.stop()
+    assert read(broker.start().servers, "t") == values
+    assert broker.take_over()
+    broker.restart()
+    broker.fill(1, 101)
+    await_health(broker, '"ok"')
+
+
+def test_copied_files_delete_nothing_while_the_original_is_stopped(folder):
+    with TieredBroker(folder) as broker:
+        assert_a_copy_leaves_the_stopped_original_alone(broker, replaced_by_a_copy(broker.directory))
+
+
+def test_a_snapshot_of_the_volume_deletes_nothing_while_the_original_is_stopped(folder, loop_devices):
+    image = loop_image.Image(folder, "disk", 512)
+    with TieredBroker(folder, f"log.dirs={image.path}/data", "log.dirs.free.bytes.min=0") as broker:
+        assert_a_copy_leaves_the_stopped_original_alone(broker, replaced_by_a_snapshot(image))
+    image.remove()
+
+
+def test_a_restore_does_not_prefer_a_copy_to_an_original_that_never_returned(folder):
+    with with_defaults(folder, t={}) as broker:
+        values = write(broker.servers, "t", 100)
+        broker.rows("backup", "now")
+        origin = "--from", cluster_id(broker)
+        broker.stop()
+        with replaced_by_a_copy(broker.directory):
+            broker.start().await_other_copy()
+            broker.delete_records(100)
+            broker.rows("backup", "now")
+            broker.stop()
+    with with_defaults(folder, name="new") as new:
+        assert "--timeline" in new.tool("backup", "restore", *origin).stderr
+        first, _ = sorted(new.rows("backup", "timelines", *origin), key=lambda row: row["newest_point"])
+        new.rows("backup", "restore", *origin, "--timeline", first["timeline"])
+        assert read(new.servers, "t") == values
+
+
+def test_the_disks_of_one_broker_may_move_but_not_those_of_all(folder):
+    cluster = Cluster(folder, Loopback(), 3, [*in_folder(folder / "store"), "backup.interval.ms=3600000"])
+    nodes = list(cluster.nodes.values())
+
+    def move(*moved):
+        for node in moved:
+            node.kill()
+        for node in moved:
+            shutil.copytree(node.directory.rename(node.folder / "old"), node.directory)
+            shutil.rmtree(node.folder / "old")
+            node.spawn()
+        assert cluster.wait_full("t")
+        eventually(lambda: cluster.asked("backup", "now"), 60, 0.5)
+        eventually(lambda: not any((node.directory / "disk-identity.copied").exists() for node in nodes), 60)
+
+    def reports():
+        return [OTHER_COPY in node.get("/health")[1] for node in nodes]
+
+    try:
+        cluster.start()
+        assert cluster.ready() and cluster.create("t", 3) is None
+        for partition in range(3):
+            write(cluster.servers, "t", 1, partition=partition)
+        eventually(lambda: cluster.asked("backup", "now"), 60, 0.5)
+        move(nodes[0])
+        assert cluster.asked("backup", "take-over", "--yes") == [] and not any(reports())
+        move(*nodes)
+        eventually(lambda: all(reports()), 60, 0.2)
+        assert cluster.asked("backup", "take-over", "--yes")
+        eventually(lambda: not any(reports()), 60, 0.2)
+    finally:
+        cluster.stop()

@@ -1,8 +1,8 @@
 // Simulates what a user expects of the object store. The rules know only what the application was told.
 //
 //   even seeds: an application purges, compacts and alters topics while a point is cut. A restored cluster equals the original at the cut.
-//   odd seeds: a copy of the disks runs beside the original, on the same store. Every object that either can reach exists, and
-//              each has the records of its own application.
+//   odd seeds: a copy of the disks runs on the same store, beside the original or while that is stopped. Every object that either
+//              can reach exists, and each has the records of its own application.
 //
 // usage: millrace-backup-sim [--seeds A..B] [--listed FILE] [--jobs N] [--first] [--verbose]      as millrace-sim
 #include "../seed_program.h"
@@ -17,7 +17,8 @@ constexpr int32_t kPointWaitMs = 60'000;
 
 class BackupRun {
  public:
-  BackupRun(uint64_t seed, bool verbose) : dice_(seed, "scenario"), world_(seed, verbose) {}
+  BackupRun(uint64_t seed, bool verbose)
+      : dice_(seed, "scenario"), disk_dice_(seed, "disks"), world_(seed, verbose) {}
 
   void restore_one_moment() {
     const NodePlan plan = draw_plan(dice_.between(0, 1'000));
@@ -64,8 +65,20 @@ class BackupRun {
     make_point(original, first);
     world_.pass(dice_.between(0, 2 * collect_ms));
 
-    Site& copy = world_.add_site("copy", plan, nodes_, &original);
+    const bool is_noticed = disk_dice_.percent(70);
+    const bool is_stopped = is_noticed && disk_dice_.percent(40);
+    if (is_stopped) original.stop_nodes();
+    Site& copy = world_.add_site("copy", plan, nodes_, {&original, is_noticed});
     Application second(world_, copy, Dice(dice_.next()), first.content());
+    if (is_stopped) {
+      for (int round = 0; round < 4; ++round) {
+        for (int64_t left = dice_.between(2, 6); left > 0; --left) act(second);
+        make_point(copy, second);
+        world_.pass(collect_ms);
+      }
+      original.start_nodes();
+      require_objects(original);
+    }
     const std::array<std::pair<Site*, Application*>, 2> both{{{&original, &first}, {&copy, &second}}};
     const uint64_t percent_on_copy = dice_.percent(30) ? 100 : 50;  // the original may be idle
     for (int round = 0; round < 3; ++round) {
@@ -210,6 +223,7 @@ class BackupRun {
   }
 
   Dice dice_;
+  Dice disk_dice_;
   StoreWorld world_;
   const int32_t nodes_ = dice_.percent(25) ? 3 : 1;
 };

@@ -1,8 +1,10 @@
 #include "site.h"
 
+#include "io/copied_directory.h"
+
 namespace millrace::sim {
 
-Site::Site(StoreWorld& world, std::string name, NodePlan plan, int32_t count, Site* original)
+Site::Site(StoreWorld& world, std::string name, NodePlan plan, int32_t count, Source source)
     : world_(world),
       name_(std::move(name)),
       clock_(world.scheduler),
@@ -20,8 +22,13 @@ Site::Site(StoreWorld& world, std::string name, NodePlan plan, int32_t count, Si
     TraceSink* const sink = this;
     nodes.push_back(std::make_unique<SimNode>(world.scheduler, network_, plan, sink,
                                               world.verbose_ ? TraceLevel::info : TraceLevel::error));
-    if (original != nullptr)
-      nodes.back()->disk().restore(0, *original->nodes[nodes.size() - 1]->disk().copy(0));
+    SimDisk& disk = nodes.back()->disk();
+    if (source.original != nullptr)
+      disk.restore(0, *source.original->nodes[nodes.size() - 1]->disk().copy(0));
+    if (source.is_noticed) {
+      const std::string path = io::join_path(nodes.back()->plan().log_dirs.front(), io::kCopiedFile);
+      require(disk.replace_file(path, {}).ok(), "the copy cannot be marked");
+    }
     nodes.back()->start();
   }
   new_client();
@@ -53,7 +60,16 @@ void Site::restart(size_t node) {
 void Site::kill() {
   host_.kill();
   loop_.kill();
+  stop_nodes();
+}
+
+void Site::stop_nodes() {
   for (const auto& node : nodes) node->kill();
+}
+
+void Site::start_nodes() {
+  for (const auto& node : nodes) node->start();
+  world_.await("a restart", [this] { return is_healthy(); });
 }
 
 Status Site::block(const std::function<void(std::function<void()>)>& start, bool) {
@@ -73,8 +89,8 @@ StoreWorld::~StoreWorld() {
   for (Site& site : sites_) site.nodes.clear();
 }
 
-Site& StoreWorld::add_site(std::string name, const NodePlan& plan, int32_t nodes, Site* original) {
-  Site& site = sites_.emplace_back(*this, std::move(name), plan, nodes, original);
+Site& StoreWorld::add_site(std::string name, const NodePlan& plan, int32_t nodes, Site::Source source) {
+  Site& site = sites_.emplace_back(*this, std::move(name), plan, nodes, source);
   await("a cluster to start", [&] { return site.is_healthy(); });
   return site;
 }

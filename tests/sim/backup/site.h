@@ -20,8 +20,12 @@ class StoreWorld;
 
 class Site final : public client::Session, private TraceSink {
  public:
-  /// `original`: the site whose disks this one gets, as they are now.
-  Site(StoreWorld& world, std::string name, NodePlan plan, int32_t count, Site* original);
+  struct Source {
+    Site* original = nullptr;  ///< the site whose disks the new one gets, as they are now
+    bool is_noticed = false;   ///< by the machines (io/copied_directory.h)
+  };
+
+  Site(StoreWorld& world, std::string name, NodePlan plan, int32_t count, Source source);
   client::Client& client() const override { return *clients_.front(); }
   /// Has its own connections. It ends with the site.
   client::Client& new_client();
@@ -31,6 +35,10 @@ class Site final : public client::Session, private TraceSink {
   /// Kills the node, starts it again, and waits until the cluster is healthy.
   void restart(size_t node);
   void kill();
+  /// The clients stay.
+  void stop_nodes();
+  /// Waits until the cluster is healthy.
+  void start_nodes();
 
   std::vector<std::unique_ptr<SimNode>> nodes;
 
@@ -54,7 +62,7 @@ class StoreWorld {
   ~StoreWorld();
 
   /// Returns when it is healthy.
-  Site& add_site(std::string name, const NodePlan& plan, int32_t nodes, Site* original = nullptr);
+  Site& add_site(std::string name, const NodePlan& plan, int32_t nodes, Site::Source source = {});
   void say(std::string_view text) const {
     if (verbose_) fmt::print("{:7} ms {}\n", scheduler.now_us() / 1'000, text);
   }

@@ -78,6 +78,18 @@ TEST_CASE("timelines: a restore takes a point only if all live histories agree o
   CHECK(choose({}, {}, Id(0), -1) == 40);
 }
 
+TEST_CASE("timelines: a claim on behalf of a stopped original has its points until it returns", "[backup]") {
+  const Ancestry shared(kCopy.begin(), kCopy.end() - 1);
+  const Ancestry stopped = with_continuation(kCopy, Id(2));
+  const StoredPoints points{point_in(2, 22), point_in(4, 40)};
+  const std::vector<History> histories = histories_of({shared, stopped, kCopy}, {}, points);
+  CHECK_FALSE(choose_history(histories, Id(0), -1).ok());
+  CHECK(choose_history(histories, stopped.back().id, -1)->points.back().name.number == 22);
+  CHECK(histories_of({shared, stopped, kCopy, kOriginal}, {}, points).size() == 2);
+  CHECK(with_continuation(shared, Id(2)) == stopped);  // an object never changes
+  CHECK(with_continuation(kCopy, meta::kRootTimeline).size() == 1);
+}
+
 TEST_CASE("timelines: names of the root timeline and of later ones are read back", "[backup]") {
   CHECK(object_name_of("p/", "p/00000000002a-000003e8-00000000000000ff.piece")->timeline ==
         meta::kRootTimeline);
