@@ -1,6 +1,7 @@
 // The parts of the S3 sink that need no store. tests/e2e/connect/test_s3*.py have the rest.
 #include <catch2/catch.hpp>
 
+#include "platform/connectors/s3/bucket.h"
 #include "platform/connectors/s3/options.h"
 #include "platform/connectors/s3/partitioner.h"
 #include "platform/connectors/s3/plan.h"
@@ -8,6 +9,20 @@
 #include "platform/serde/time/iso_time.h"
 
 namespace millrace::connectors::s3 {
+
+TEST_CASE("the host of an S3 bucket matches Amazon's certificates") {
+  const auto place = [](std::string bucket, std::string region) {
+    const Address address{
+        {},   {"region", std::move(region)}, {"bucket", std::move(bucket)}, {"id", "k"}, {"secret", "s"}, "",
+        false};
+    const Endpoint endpoint = BucketConfig::at(address).value().endpoint;
+    return endpoint.host + endpoint.path;
+  };
+  CHECK(place("acme", "eu-west-1") == "acme.s3.eu-west-1.amazonaws.com");
+  CHECK(place("acme.backups", "eu-west-1") == "s3.eu-west-1.amazonaws.com/acme.backups");
+  CHECK(place("acme", "cn-north-1") == "acme.s3.cn-north-1.amazonaws.com.cn");
+  CHECK(place("acme", "eusc-de-east-1") == "acme.s3.eusc-de-east-1.amazonaws.eu");
+}
 
 TEST_CASE("an S3 plan fits into the metadata of an offset, with its first starts") {
   Plan plan{5, 3'000'000'005, 1'700'000'000'000};
