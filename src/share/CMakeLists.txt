@@ -1,1 +1,1 @@
-millrace_module(share NO_EXCEPTIONS DEPS base wire record meta)
+millrace_module(share NO_EXCEPTIONS HOT delayed_ timed_ waiting_ DEPS base wire record meta)

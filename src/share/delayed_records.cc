@@ -76,6 +76,28 @@ void DelayedRecords::on_searched(std::span<const Due> found, Offset to) {
   if (!waiting_.search()) ++version_;  // deleted records no longer count
 }
 
+void DelayedRecords::set_aside(Offset first, Offset end) {
+  if (waiting_.set_aside(first, end)) ++version_;
+}
+
+void DelayedRecords::take_back(std::span<const Due> found, Offset to) {
+  if (!can_take_back()) return;
+  const AsideSpan aside = waiting_.aside();
+  for (const Due& due : found) {
+    if (!aside.contains(due.offset) || due <= aside.released || open_.contains(due.offset)) continue;
+    if (!waiting_.is_released(due)) {
+      waiting_.take_back(due);
+    } else if (!is_full()) {
+      store({{due.offset, due.time_ms}});  // later records have passed it
+    } else {
+      to = due.offset;
+      break;
+    }
+  }
+  waiting_.set_aside_first(to);
+  ++version_;
+}
+
 // This needs no write: until the next one, the stored state has these records as waiting.
 void DelayedRecords::release_due(Now now) {
   while (!is_full() && undelivered_ < window()) {
@@ -97,12 +119,11 @@ void DelayedRecords::for_each_due(Now now, const std::function<bool(Due)>& visit
   }
 }
 
-std::vector<Due> DelayedRecords::upcoming(int64_t until_ms, size_t count_max) const {
-  std::vector<Due> found = waiting_.upcoming(until_ms, count_max);
-  const std::ptrdiff_t waiting_count = std::ssize(found);
-  found.insert(found.end(), available_.begin(), available_.upper_bound({until_ms, Offset(INT64_MAX)}));
-  std::ranges::inplace_merge(found, found.begin() + waiting_count);
-  if (found.size() > count_max) found.resize(count_max);
+std::vector<Due> DelayedRecords::upcoming(Due after, Due last, size_t count_max) const {
+  ASSERT(after <= last);
+  std::vector<Due> found = waiting_.upcoming(after, last, count_max);
+  found.insert(found.end(), available_.upper_bound(after), available_.upper_bound(last));
+  keep_earliest(found, count_max);
   return found;
 }
 

@@ -35,13 +35,19 @@ class DelayedRecords {
   void add_released(Offset offset, int16_t deliveries, Now now);
   /// See WaitingRecords::on_searched().
   void on_searched(std::span<const Due> found, Offset to);
+  /// See WaitingRecords::set_aside().
+  void set_aside(Offset first, Offset end);
+  /// Whether offsets are set aside, and take_back() would accept their records now.
+  bool can_take_back() const { return !waiting_.aside().empty() && !waiting_.search() && !is_full(); }
+  /// `found`: the records with delivery times from AsideSpan::first up to `to`, and perhaps others, by offset.
+  void take_back(std::span<const Due> found, Offset to);
 
   /// Makes waiting records available whose time has come.
   void release_due(Now now);
   /// Calls `visit` for the records that can be acquired, the earliest first, until it returns false.
   void for_each_due(Now now, const std::function<bool(Due)>& visit) const;
-  /// The first `count_max` of the available and the waiting records that are due by `until_ms`.
-  std::vector<Due> upcoming(int64_t until_ms, size_t count_max) const;
+  /// Like WaitingRecords::upcoming(), with the available records.
+  std::vector<Due> upcoming(Due after, Due last, size_t count_max) const;
   /// The earliest time after `wall_ms` at which a record becomes due, or kNoDeadline.
   int64_t next_due_ms(int64_t wall_ms) const;
   /// Whether this result of upcoming() or for_each_due() is still to be acquired.

@@ -18,18 +18,25 @@ struct LessAdvanced {
 };
 
 constexpr int8_t kDelayFormat = 0;
+constexpr int8_t kDelayFormatWithAside = 1;
 
 }  // namespace
 
 // format i8 | sequence, first, scanned end, released time, released offset, count: each i64
+// in format 1, the span that is set aside: first, end, released time, released offset: each i64
 // to the end, for each record: offset i64 | due time i64 | state i8 | deliveries i16
 Bytes DelayState::encode() const {
   if (sequence == 0) return {};
   wire::Writer out;
-  out.write_i8(kDelayFormat);
+  const AsideSpan& aside = waiting.aside;
+  out.write_i8(aside.empty() ? kDelayFormat : kDelayFormatWithAside);
   for (const int64_t number : {sequence, waiting.first.v, waiting.scanned_end.v, waiting.released.time_ms,
                                waiting.released.offset.v, waiting.count})
     out.write_i64(number);
+  if (!aside.empty()) {
+    for (const int64_t number : {aside.first.v, aside.end.v, aside.released.time_ms, aside.released.offset.v})
+      out.write_i64(number);
+  }
   for (const DelayedRecord& r : records) {
     out.write_i64(r.offset.v);
     out.write_i64(r.due_ms);
@@ -46,10 +53,13 @@ DelayState DelayState::decode(ByteView bytes) {
   DelayState state{
       in.read_i64(),
       {Offset(in.read_i64()), Offset(in.read_i64()), {in.read_i64(), Offset(in.read_i64())}, in.read_i64()}};
+  if (format == kDelayFormatWithAside)
+    state.waiting.aside = {
+        Offset(in.read_i64()), Offset(in.read_i64()), {in.read_i64(), Offset(in.read_i64())}};
   while (in.remaining() > 0)
     state.records.push_back(
         {Offset(in.read_i64()), in.read_i64(), static_cast<RecordState>(in.read_i8()), in.read_i16()});
-  return in.ok() && format == kDelayFormat ? state : DelayState{-1};
+  return in.ok() && (format == kDelayFormat || format == kDelayFormatWithAside) ? state : DelayState{-1};
 }
 
 void DelayState::merge(const DelayState& changes) {
@@ -68,6 +78,8 @@ bool DelayState::valid() const {
     return r.offset.v >= 0 && r.offset.v < INT64_MAX && r.due_ms >= 0 && r.deliveries >= 0 &&
            r.deliveries < INT16_MAX && r.state >= RecordState::available && r.state <= RecordState::archived;
   };
+  const AsideSpan& aside = waiting.aside;
+  if (!aside.empty() && (aside.first < waiting.first || aside.end > waiting.scanned_end)) return false;
   return sequence >= 0 && sequence < INT64_MAX && waiting.first.v >= 0 &&
          waiting.first <= waiting.scanned_end && waiting.count >= 0 && waiting.count < INT64_MAX / 2 &&
          records.size() <= kStateBatchesMax && std::ranges::all_of(records, is_possible) &&

@@ -50,6 +50,17 @@ struct Due {
   auto operator<=>(const Due&) const = default;
 };
 
+/// Offsets whose batches are damaged. A record among them waits exactly if its Due is greater than `released`.
+struct AsideSpan {
+  Offset first{0};
+  Offset end{0};  // excluded
+  Due released{};
+  bool operator==(const AsideSpan&) const = default;
+
+  bool empty() const { return first >= end; }
+  bool contains(Offset offset) const { return offset >= first && offset < end; }
+};
+
 /// Describes any number of waiting records in constant space, because their times are in the log: a record from `first`
 /// to `scanned_end` waits exactly if its Due is greater than `released`.
 struct WaitingSpan {
@@ -57,6 +68,7 @@ struct WaitingSpan {
   Offset scanned_end{0};  // excluded; the headers from here on have not been looked at
   Due released{};
   int64_t count = 0;  // only for display
+  AsideSpan aside{};  // the exception, between `first` and `scanned_end`
   bool operator==(const WaitingSpan&) const = default;
 };
 

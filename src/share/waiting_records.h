@@ -13,6 +13,9 @@
 
 namespace millrace::share {
 
+/// If there are more than `count`, removes the later ones, and moves the latest of the rest to the end.
+void keep_earliest(std::vector<Due>& records, size_t count);
+
 class WaitingRecords {
  public:
   static constexpr size_t kKeptMax = 1'500'000;
@@ -35,23 +38,34 @@ class WaitingRecords {
 
   /// The earliest record in memory.
   std::optional<Due> earliest() const { return heap_.empty() ? std::nullopt : std::optional(heap_.front()); }
-  /// The first `count_max` records in memory that are due by `until_ms`, in their order.
-  std::vector<Due> upcoming(int64_t until_ms, size_t count_max) const;
-  bool empty() const { return heap_.empty() && dropped_ == 0 && !search_; }
+  /// No record up to this one is missing in memory, except those that are set aside.
+  Due complete_to() const { return search_ ? std::min(searched_above_, horizon_) : horizon_; }
+  /// The earliest `count_max` records in memory after `after` and up to `last`, in any order.
+  std::vector<Due> upcoming(Due after, Due last, size_t count_max) const;
+  bool empty() const { return heap_.empty() && dropped_ == 0 && !search_ && span_.aside.empty(); }
   WaitingSpan span() const;
 
   const std::optional<Search>& search() const { return search_; }
   /// `found`: the records with delivery times from Search::from up to `to`, and perhaps others.
   void on_searched(std::span<const Due> found, Offset to);
 
+  const AsideSpan& aside() const { return span_.aside; }
+  /// Forgets the records at these offsets, which cannot be read, and continues without them. False if other offsets are set
+  /// aside already, or if no record waits there.
+  bool set_aside(Offset first, Offset end);
+  /// Only without a search. Takes a record that was set aside and is not released.
+  void take_back(Due due);
+  /// Only without a search. The records that were set aside below this offset are taken back, or need not be.
+  void set_aside_first(Offset first);
+
  private:
   static constexpr Due kNever{INT64_MAX, Offset(INT64_MAX)};
 
-  /// No record up to this one is missing in memory.
-  Due complete_to() const { return search_ ? std::min(searched_above_, horizon_) : horizon_; }
   void keep(Due due);
   void drop(Due due);
+  void refill();
   void begin_search(Due above);
+  void continue_search(Offset from);
   void find_first();
 
   const size_t kept_max_;

@@ -12,194 +12,154 @@
 namespace millrace::broker {
 namespace {
 
-constexpr int64_t kCopyAheadMs = 60'000;
 constexpr int64_t kCopyPauseMsMin = 100;
 constexpr size_t kDelayedReadBytes = 1 << 20;
 constexpr size_t kDelayedGapBytesMax = 64 * 1024;  // a read goes on through so many bytes that are not wanted
-constexpr size_t kCopyOverheadBytes = 96;
 constexpr int64_t kDelayedBudgetStepMs = 20;
 
 }  // namespace
 
 struct DelayedReader::Pass {
-  bool& is_running;
+  Job& job;
   std::vector<share::Due> wanted;  // by offset
-  size_t bytes_left = 0;
+  share::Due covered;              // for copies ahead: no wanted record is later
   size_t next = 0;
-  Status failure{};
+  Status outcome{};
   std::vector<std::pair<Offset, Bytes>> copies{};  // of the last read, by offset
-  Offset first_omitted{INT64_MAX};                 // the record for which there was no memory
+  Offset first_omitted{INT64_MAX};                 // the record for which that read had no memory
+
+  std::span<const share::Due> rest() const { return std::span(wanted).subspan(next); }
 
   /// Runs on the pool.
-  void copy_from(const ShareRead& read) {
+  void copy_from(const ShareRead& read, size_t bytes_left) {
     record::Codecs codecs;
     read.for_each_batch(read.from(), [&](const record::BatchView& batch) {
       if (batch.base_offset() >= first_omitted) return;
-      share::for_each_record_at(
-          batch, codecs, std::span(wanted).subspan(next), [&](const auto& opened, const auto& record) {
-            if (bytes_left == 0) {
-              first_omitted = std::min(first_omitted, opened.offset_of(record));
-              return;
-            }
-            copies.emplace_back(opened.offset_of(record), share::batch_of_one(opened, record));
-            bytes_left -= std::min(bytes_left, copies.back().second.size() + kCopyOverheadBytes);
-          });
+      share::for_each_record_at(batch, codecs, rest(), [&](const auto& opened, const auto& record) {
+        if (bytes_left == 0) {
+          first_omitted = std::min(first_omitted, opened.offset_of(record));
+          return;
+        }
+        copies.emplace_back(opened.offset_of(record), share::batch_of_one(opened, record));
+        bytes_left -=
+            std::min(bytes_left, copies.back().second.size() + share::DelayedCopies::kOverheadBytes);
+      });
     });
   }
 };
 
+Now DelayedReader::now() const {
+  return state_.broker.environment().clock->now();
+}
+
 void DelayedReader::step(Now now, bool has_consumers) {
   if (has_consumers) records_.release_due(now);
-  if (!is_searching_ && records_.waiting().search()) search();
-  if (!has_consumers || records_.empty()) {
-    if (memory_ || !copies_.empty()) copies_ = decltype(copies_)();
-    memory_ = nullptr;
-    copy_bytes_ = 0;
-    next_ahead_mono_ms_ = 0;
-    return;
+  const share::WaitingRecords& waiting = records_.waiting();
+  if (const auto search = waiting.search(); search && !search_.is_running) {
+    find_times(search_, search->from, [this, from = search->from](auto found, Offset to) {
+      // The rest of the search may have been set aside meanwhile, and another one begun.
+      const auto present = records_.waiting().search();
+      if (present && present->from >= from) records_.on_searched(found, to);
+    });
   }
-  if (!memory_) memory_ = ShareSessions::of(state_).copy_memory();
-  if (!is_copying_due_) copy_due(now);
-  if (!is_copying_ahead_ && !is_searching_ && now.mono_ms >= next_ahead_mono_ms_) copy_ahead(now);
+  if (records_.can_take_back() && !search_aside_.is_running) {
+    find_times(search_aside_, waiting.aside().first, [this](auto found, Offset to) {
+      records_.take_back(found, to);
+      copies_.reset();  // they are no longer those of the earliest records
+    });
+  }
+  if (!has_consumers || records_.empty()) return copies_.reset();
+  if (!copies_) copies_.emplace(records_, ShareSessions::of(state_).copy_memory());
+  copies_->trim(now);
+  if (!copy_due_.is_running) begin(copy_due_, copies_->plan_due(now));
+  if (copy_ahead_.is_running || now.mono_ms < next_ahead_mono_ms_) return;
+  next_ahead_mono_ms_ = now.mono_ms + kCopyPauseMsMin;
+  begin(copy_ahead_, copies_->plan_ahead(now));
+}
+
+void DelayedReader::end(Job& job, const Status& outcome) {
+  const auto then = [weak = weak_from_this(), &job] {
+    const auto self = weak.lock();
+    if (!self) return;
+    job.is_running = false;
+    self->owner_.on_change();
+  };
+  if (!outcome) return owner_.retry(outcome.error(), job.failures, then);
+  job.failures = 0;
+  then();
 }
 
 // --- copies ---
 
-size_t DelayedReader::room() const {
-  const auto& memory = ShareSessions::of(state_).copy_memory();
-  const size_t own = DelayedCopyMemory::kBytes / static_cast<size_t>(memory.use_count() - (memory_ ? 1 : 0));
-  return own - std::min(own, copy_bytes_);
-}
-
-void DelayedReader::keep(Offset offset, Bytes copy) {
-  const size_t bytes = copy.size() + kCopyOverheadBytes;
-  bytes_per_copy_ = (7 * bytes_per_copy_ + bytes) / 8;
-  if (copies_.emplace(offset.v, std::move(copy)).second) copy_bytes_ += bytes;
-}
-
-Bytes DelayedReader::take(Offset offset) {
-  const auto node = copies_.extract(offset.v);
-  if (node.empty()) return {};
-  copy_bytes_ -= node.mapped().size() + kCopyOverheadBytes;
-  return std::move(node.mapped());
-}
-
-// Half of the memory is left to copy_ahead(), which knows which records are the earliest.
 void DelayedReader::offer(share::Due due, const record::OpenedBatch& batch, const record::Record& record,
                           Now now) {
-  const int64_t soon_ms = 2 * std::max(next_ahead_mono_ms_ - now.mono_ms, kCopyPauseMsMin);
-  if (due.time_ms <= now.wall_ms || due.time_ms > now.wall_ms + soon_ms) return;
-  if (room() < std::max(record.encoded.size(), copy_bytes_)) {
-    next_ahead_mono_ms_ = std::min(next_ahead_mono_ms_, now.mono_ms + (due.time_ms - now.wall_ms) / 2);
-    return;
-  }
-  keep(due.offset, share::batch_of_one(batch, record));
+  if (!copies_ || due > copies_->covered()) return;
+  if (due.time_ms <= now.wall_ms && records_.waiting().is_released(due)) return;
+  copies_->keep_ahead(due, share::batch_of_one(batch, record));
   offered_.push_back(due);
 }
 
 void DelayedReader::keep_offered_if_delayed() {
   for (const share::Due& due : std::exchange(offered_, {})) {
-    if (due.offset >= records_.waiting().scanned_end() || !records_.is_ahead(due)) take(due.offset);
+    if (copies_ && (due.offset >= records_.waiting().scanned_end() || !records_.is_ahead(due)))
+      copies_->drop(due);
   }
-}
-
-bool DelayedReader::has_due(Now now) const {
-  bool found = false;
-  if (copies_.empty()) return found;
-  records_.for_each_due(now, [&](share::Due due) {
-    found = copies_.contains(due.offset.v);
-    return !found;
-  });
-  return found;
 }
 
 ShareDelivery DelayedReader::deliver(share::Holder holder, share::Demand& demand, size_t bytes_max, Now now) {
-  std::vector<share::Acquired> chosen;
-  size_t bytes = 0;
-  records_.for_each_due(now, [&](share::Due due) {
-    const auto copy = copies_.find(due.offset.v);
-    if (copy == copies_.end()) return true;
-    bytes += copy->second.size();
-    if (bytes > bytes_max && (demand.any || !chosen.empty())) return false;
-    chosen.push_back({due.offset, due.offset});
-    return std::ssize(chosen) < demand.records;
-  });
-  for (share::Acquired& one : chosen) one.deliveries = records_.acquire(holder, one.first, demand, now);
-  std::erase_if(chosen, [](const share::Acquired& one) { return one.deliveries == 0; });
-  std::ranges::sort(chosen, {}, &share::Acquired::first);
-  Bytes batches;
-  for (const share::Acquired& one : chosen) batches.append_range(take(one.first));
-  return {std::move(chosen), Payload(Slice(std::move(batches)))};
+  if (!copies_) return {};
+  share::DelayedCopies::Delivery delivery = copies_->deliver(holder, demand, bytes_max, now);
+  return {std::move(delivery.acquired), Payload(Slice(std::move(delivery.batches)))};
 }
 
-// --- passes ---
-
-void DelayedReader::copy_due(Now now) {
-  std::vector<share::Due> missing;
-  bool has_some = false;
-  records_.for_each_due(now, [&](share::Due due) {
-    const bool is_copied = copies_.contains(due.offset.v);
-    if (!is_copied) missing.push_back(due);
-    has_some = has_some || is_copied;
-    return true;
-  });
-  if (!has_some || room() > 0) begin(is_copying_due_, std::move(missing), kDelayedReadBytes);
-}
-
-// The next pass begins when half of the time that this one covers is over.
-void DelayedReader::copy_ahead(Now now) {
-  next_ahead_mono_ms_ = now.mono_ms + kCopyPauseMsMin;
-  if (room() < copy_bytes_ / 2) return;
-  const size_t count_max = copies_.size() + room() / bytes_per_copy_ + 1;
-  std::vector<share::Due> wanted = records_.upcoming(now.wall_ms + kCopyAheadMs, count_max);
-  const int64_t covered_ms = wanted.size() < count_max ? kCopyAheadMs : wanted.back().time_ms - now.wall_ms;
-  next_ahead_mono_ms_ = now.mono_ms + std::max(covered_ms / 2, kCopyPauseMsMin);
-  std::erase_if(wanted, [this](share::Due due) { return copies_.contains(due.offset.v); });
-  begin(is_copying_ahead_, std::move(wanted), room());
-}
-
-void DelayedReader::begin(bool& is_running, std::vector<share::Due> wanted, size_t bytes_max) {
-  if (wanted.empty()) return;
-  is_running = true;
-  std::ranges::sort(wanted, {}, &share::Due::offset);
-  advance(std::make_shared<Pass>(Pass{is_running, std::move(wanted), bytes_max}));
+void DelayedReader::begin(Job& job, std::vector<share::Due> wanted) {
+  if (wanted.empty() || !copies_) return;
+  job.is_running = true;
+  advance(std::make_shared<Pass>(Pass{job, std::move(wanted), copies_->covered()}));
 }
 
 void DelayedReader::advance(const PassRef& pass) {
-  const std::span<const share::Due> rest = std::span(pass->wanted).subspan(pass->next);
-  if (rest.empty() || pass->bytes_left == 0) {
-    const auto end = [weak = weak_from_this(), pass] {
-      const auto self = weak.lock();
-      if (!self) return;
-      pass->is_running = false;
-      self->owner_.on_change();
-    };
-    if (!pass->failure) return owner_.retry(pass->failure.error(), failures_, end);
-    failures_ = 0;
-    return end();
+  const bool is_ahead = &pass->job == &copy_ahead_;
+  if (!copies_ || (!is_ahead && pass->next > 0 && copies_->is_over_limit()))
+    return end(pass->job, pass->outcome);
+  if (is_ahead && copies_->covered() < pass->covered) {
+    pass->covered = copies_->covered();
+    pass->wanted.erase(pass->wanted.begin(),
+                       pass->wanted.begin() + static_cast<std::ptrdiff_t>(std::exchange(pass->next, 0)));
+    std::erase_if(pass->wanted, [&](share::Due due) { return due > pass->covered; });
   }
+  const std::span<const share::Due> rest = pass->rest();
+  if (rest.empty()) return end(pass->job, pass->outcome);
   size_t bytes = record_bytes_;
   for (size_t i = 1; i < rest.size() && bytes < kDelayedReadBytes; ++i) {
     const auto gap = static_cast<size_t>(rest[i].offset - rest[i - 1].offset);
     if (gap > kDelayedGapBytesMax / record_bytes_ + 1) break;
     bytes += gap * record_bytes_;
   }
-  const auto on_read = [this, pass](const Result<Offset>& to) {
-    if (to) {
-      take_copies(*pass, std::min(*to, pass->first_omitted));
-    } else {
-      pass->failure = to.error();
-      // One damaged batch must not hold up the other records. Other errors are those of the whole partition.
-      pass->next = to.code() == ErrorCode::kafka_storage_error ? pass->next + 1 : pass->wanted.size();
+  const auto behind_damage = [this, pass, is_ahead](const Result<Offset>& to) {
+    if (!to) {
+      if (is_ahead && copies_) copies_->uncover(std::ranges::min(pass->rest()));
+      return end(pass->job, to.error());
     }
+    while (!pass->rest().empty() && pass->rest().front().offset < *to) ++pass->next;
     advance(pass);
   };
+  const auto on_read = [this, pass, behind_damage](const Result<Offset>& to) {
+    if (!to) {
+      pass->outcome = to.error();
+      return set_aside(pass->rest().front().offset, to.error(), behind_damage);
+    }
+    take_copies(*pass, std::min(*to, std::exchange(pass->first_omitted, Offset(INT64_MAX))));
+    advance(pass);
+  };
+  const size_t copied_max = std::max(copies_->bytes_max() / 4, size_t{1});
   read(
       rest.front().offset, std::min(bytes, kDelayedReadBytes),
-      [pass](const ShareRead& batches) { pass->copy_from(batches); }, on_read);
+      [pass, copied_max](const ShareRead& batches) { pass->copy_from(batches, copied_max); }, on_read);
 }
 
 void DelayedReader::take_copies(Pass& pass, Offset end) {
+  const Now time = now();
   auto copy = pass.copies.begin();
   for (; pass.next < pass.wanted.size() && pass.wanted[pass.next].offset < end; ++pass.next) {
     const share::Due due = pass.wanted[pass.next];
@@ -207,15 +167,24 @@ void DelayedReader::take_copies(Pass& pass, Offset end) {
       records_.forget(due.offset);
       continue;
     }
-    if (records_.is_ahead(due)) keep(due.offset, std::move(copy->second));
-    ++copy;
+    // Not moved: the allocator has an arena for each thread of the pool, and each would grow to the size of all copies.
+    Bytes bytes = (copy++)->second;
+    if (!copies_ || !records_.is_ahead(due)) continue;
+    if (&pass.job == &copy_ahead_) {
+      copies_->keep_ahead(due, std::move(bytes));
+    } else {
+      copies_->keep_due(due, std::move(bytes), time);
+    }
   }
   pass.copies.clear();
   owner_.on_change();
 }
 
-void DelayedReader::search() {
-  is_searching_ = true;
+// --- searches ---
+
+void DelayedReader::find_times(Job& job, Offset from,
+                               std::function<void(std::span<const share::Due>, Offset to)> take) {
+  job.is_running = true;
   const auto found = std::make_shared<std::vector<share::Due>>();
   const auto find = [found](const ShareRead& batches) {
     record::Codecs codecs;
@@ -224,22 +193,44 @@ void DelayedReader::search() {
                                    [&](share::Due due, const auto&, const auto&) { found->push_back(due); });
     });
   };
-  read(records_.waiting().search()->from, kDelayedReadBytes, find, [this, found](const Result<Offset>& to) {
-    if (!to) {
-      return owner_.retry(to.error(), failures_, [weak = weak_from_this()] {
-        if (const auto self = weak.lock()) self->search();
-      });
-    }
-    failures_ = 0;
-    records_.on_searched(*found, *to);
-    is_searching_ = false;
-    next_ahead_mono_ms_ = 0;
-    owner_.on_change();
+  read(from, kDelayedReadBytes, find,
+       [this, &job, from, found, take = std::move(take)](const Result<Offset>& to) {
+         if (!to)
+           return set_aside(from, to.error(), [this, &job, why = to.error()](const auto&) { end(job, why); });
+         take(*found, *to);
+         end(job, {});
+       });
+}
+
+void DelayedReader::set_aside(Offset at, const Error& why, const Reached& done) {
+  if (why.code != ErrorCode::kafka_storage_error) return done(why);
+  const share::WaitingSpan span = records_.waiting().span();
+  if (span.aside.contains(at)) return done(span.aside.end);
+  find_edge(at, std::max(span.scanned_end, at + 1), 1, [this, at, span, done](const Result<Offset>& behind) {
+    if (!behind) return done(behind);
+    find_edge(at, std::min(span.first, at) - 1, 1, [this, behind, done](const Result<Offset>& before) {
+      if (!before) return done(before);
+      records_.set_aside(*before + 1, *behind);
+      done(behind);
+    });
   });
 }
 
+// Finds the nearest offset that can be read between the two, in either direction; `beyond` if there is none.
+void DelayedReader::find_edge(Offset damaged, Offset beyond, int64_t stride, const Reached& done) {
+  const int64_t half = (beyond - damaged) / 2;
+  if (half == 0) return done(beyond);
+  const Offset at = damaged + std::clamp(half, -stride, stride);
+  const auto on_read = [=, this](const Result<Offset>& to) {
+    if (to) return find_edge(damaged, at, stride, done);
+    to.code() == ErrorCode::kafka_storage_error ? find_edge(at, beyond, 2 * std::abs(at - damaged), done)
+                                                : done(to);
+  };
+  read(at, 1, [](const ShareRead&) {}, on_read);
+}
+
 void DelayedReader::read(Offset from, size_t bytes, std::function<void(const ShareRead&)> work,
-                         std::function<void(Result<Offset>)> done) {
+                         Reached done) {
   const auto budget =
       std::make_shared<ColdReadBudget::Share>(ColdReadBudget::take(state_.broker.cold_reads(false), bytes));
   if (!*budget) {

@@ -1,28 +1,21 @@
 // Reads the log for the delayed records of one share-partition (share/delayed_records.h), on the disk's pool: searches it
-// for waiting records, and keeps copies of those that are due soon.
+// for waiting records, and makes the copies of those that are due soon (share/delayed_copies.h). Runs on the loop of the group.
 //
-// Records that are due together can lie in many different batches. So they are copied ahead of their time, many in one pass
-// in the order of the log. A second kind of pass gets those that are due and have no copy. Runs on the loop of the group.
+// Waiting records in damaged batches are set aside, so that they hold up no others. They return when the batches can be read.
 #pragma once
 
 #include <functional>
 #include <memory>
-#include <unordered_map>
 
 #include "broker/request/view.h"
 #include "record/opened_batch.h"
-#include "share/delayed_records.h"
+#include "share/delayed_copies.h"
 
 namespace millrace::broker {
 
 class ShareRead;
 struct LoopState;
 struct ShareDelivery;
-
-/// The readers of a loop that hold a reference to this object have equal parts of its memory for copies.
-struct DelayedCopyMemory {
-  static constexpr size_t kBytes = 32u << 20;
-};
 
 class DelayedReader final : public std::enable_shared_from_this<DelayedReader> {
  public:
@@ -50,26 +43,34 @@ class DelayedReader final : public std::enable_shared_from_this<DelayedReader> {
   void keep_offered_if_delayed();
 
   /// Whether deliver() has a record.
-  bool has_due(Now now) const;
+  bool has_due(Now now) const { return copies_ && copies_->has_due(now); }
   /// `bytes_max` may be exceeded by one record, if `demand.any` is false.
   ShareDelivery deliver(share::Holder holder, share::Demand& demand, size_t bytes_max, Now now);
 
  private:
+  /// One of the kinds of reads, each of which runs beside the others.
+  struct Job {
+    bool is_running = false;
+    int failures = 0;  // consecutive ones
+  };
   struct Pass;
   using PassRef = std::shared_ptr<Pass>;
+  using Reached = std::function<void(Result<Offset>)>;
 
   /// Runs `work` on the pool with the batches from `from` on. `done` gets the offset up to which the log has no others.
-  void read(Offset from, size_t bytes, std::function<void(const ShareRead&)> work,
-            std::function<void(Result<Offset>)> done);
-  void search();
-  void copy_due(Now now);
-  void copy_ahead(Now now);
-  void begin(bool& is_running, std::vector<share::Due> wanted, size_t bytes_max);
+  void read(Offset from, size_t bytes, std::function<void(const ShareRead&)> work, Reached done);
+  /// Ends the job, after a pause if it has failed.
+  void end(Job& job, const Status& outcome);
+  Now now() const;
+
+  void begin(Job& job, std::vector<share::Due> wanted);
   void advance(const PassRef& pass);
   void take_copies(Pass& pass, Offset end);
-  void keep(Offset offset, Bytes copy);
-  Bytes take(Offset offset);
-  size_t room() const;
+
+  void find_times(Job& job, Offset from, std::function<void(std::span<const share::Due>, Offset to)> take);
+  /// If the read at `at` has failed because of damage, `done` gets the first offset behind it. Otherwise it gets `why`.
+  void set_aside(Offset at, const Error& why, const Reached& done);
+  void find_edge(Offset damaged, Offset beyond, int64_t stride, const Reached& done);
 
   LoopState& state_;
   const PartitionRef partition_;
@@ -77,17 +78,14 @@ class DelayedReader final : public std::enable_shared_from_this<DelayedReader> {
   share::DelayedRecords& records_;
   const Owner owner_;
 
-  std::shared_ptr<const DelayedCopyMemory> memory_;  // null while nothing is copied ahead
-  std::unordered_map<int64_t, Bytes> copies_;        // by offset, each a batch of one record
+  std::optional<share::DelayedCopies> copies_;
   std::vector<share::Due> offered_;
-  size_t copy_bytes_ = 0;
-  size_t record_bytes_ = 256;  // estimates: in the log, and as a copy
-  size_t bytes_per_copy_ = 512;
+  size_t record_bytes_ = 256;  // in the log; an estimate
   int64_t next_ahead_mono_ms_ = 0;
-  int failures_ = 0;
-  bool is_searching_ = false;
-  bool is_copying_due_ = false;
-  bool is_copying_ahead_ = false;
+  Job search_;
+  Job search_aside_;
+  Job copy_ahead_;
+  Job copy_due_;  // the records that are due and have no copy, such as released ones
 };
 
 }  // namespace millrace::broker

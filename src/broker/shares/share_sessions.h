@@ -12,8 +12,8 @@
 #include <set>
 #include <string>
 
-#include "broker/shares/delayed_reader.h"
 #include "broker/shares/share_leader.h"
+#include "share/delayed_copies.h"
 
 namespace millrace::broker {
 
@@ -96,7 +96,7 @@ class ShareSessions final : public std::enable_shared_from_this<ShareSessions> {
   void close(LocalShareGroup& group, const std::string& member);
   /// Whether the memory of the user's sessions is within that user's share (base/user_budget.h).
   bool within_share(std::string_view principal) const;
-  const std::shared_ptr<const DelayedCopyMemory>& copy_memory() const { return copy_memory_; }
+  const std::shared_ptr<share::CopyMemory>& copy_memory() const { return copy_memory_; }
 
  private:
   /// Ends a session of the user who has most, for a user who has fewer. False if there is no such user.
@@ -110,7 +110,7 @@ class ShareSessions final : public std::enable_shared_from_this<ShareSessions> {
   std::map<std::string, std::shared_ptr<LocalShareGroup>> groups_;
   int64_t session_count_ = 0;
   share::Holder last_holder_;
-  const std::shared_ptr<const DelayedCopyMemory> copy_memory_ = std::make_shared<DelayedCopyMemory>();
+  const std::shared_ptr<share::CopyMemory> copy_memory_ = std::make_shared<share::CopyMemory>();
 };
 
 }  // namespace millrace::broker

@@ -29,13 +29,20 @@ struct TimedQueue {
     }
     return found;
   }
+  Offset readable_to(Offset from) const {
+    const Offset to(std::min<int64_t>(from.v + 100, std::ssize(log)));
+    return from >= damaged.end ? to : std::clamp(damaged.first, from, to);
+  }
   /// One step of a search, and one fetch of each kind. Returns the deliveries by offset.
   std::map<int64_t, int16_t> fetch(int64_t count) {
     DelayedRecords& delayed = records->delayed();
     if (const auto search = delayed.waiting().search()) {
-      const Offset to = std::min(search->from + 100, search->to);
-      delayed.on_searched(times_in(search->from, to), to);
+      const Offset to = readable_to(search->from);
+      to == search->from ? delayed.set_aside(damaged.first, damaged.end)
+                         : delayed.on_searched(times_in(search->from, to), to);
     }
+    if (const Offset from = delayed.waiting().aside().first; delayed.can_take_back())
+      delayed.take_back(times_in(from, readable_to(from)), readable_to(from));
     std::map<int64_t, int16_t> got;
     delayed.release_due(now);
     std::vector<Due> due;
@@ -65,13 +72,15 @@ struct TimedQueue {
 
   DeliveryLimits limits;
   std::vector<int64_t> log;  // the delivery times; 0: none
+  AsideSpan damaged;         // for searches
   State stored{Offset(0)};
   std::optional<SharePartition> records;
   Now now{0, 1'000'000};
 };
 
 TEST_CASE(
-    "no delayed record is early, lost or delivered after its acceptance, with failovers and wrong clocks") {
+    "no delayed record is early, lost or delivered after its acceptance, with failovers, damage and wrong "
+    "clocks") {
   for (uint32_t seed = 1; seed <= 40; ++seed) {
     std::mt19937 dice(seed);
     const bool has_wrong_clocks = seed % 4 >= 2;
@@ -101,6 +110,12 @@ TEST_CASE(
         accepted.merge(unstored);
         const int64_t start = q.stored.first_incomplete().v;
         REQUIRE((is_calm || std::distance(accepted.begin(), accepted.lower_bound(start)) == start));
+      }
+      if (step % 100 == 0) q.damaged = {};
+      if (seed % 3 == 0 && !is_calm && step % 100 == 40) {
+        const Offset first(static_cast<int64_t>(dice() % q.log.size()));
+        q.damaged = {first, first + 30};
+        if (dice() % 2 == 0) q.records->delayed().set_aside(q.damaged.first, q.damaged.end);
       }
       if (is_calm || dice() % 25 != 0) continue;
       q.fail_over();
@@ -175,12 +190,58 @@ TEST_CASE("more waiting records than fit into memory are released in order, each
       const Offset to = std::min(search->from + 90, search->to);
       waiting.on_searched(std::span(log).first(static_cast<size_t>(to.v)), to);
     }
-    REQUIRE(waiting.upcoming(INT64_MAX, 100).size() <= 16);
+    REQUIRE(waiting.upcoming({}, {INT64_MAX}, 100).size() <= 16);
     while (const auto due = waiting.take_due(now_ms)) released.push_back(*due);
   }
   std::ranges::sort(log);
   CHECK(released == log);
   CHECK(waiting.empty());
+}
+
+TEST_CASE("a damaged batch holds up only its own waiting records, which come when it can be read again") {
+  TimedQueue q({});
+  const int64_t begin_ms = q.now.wall_ms;
+  q.log = {begin_ms + 30, begin_ms + 10, begin_ms + 20, begin_ms + 90, begin_ms + 40};
+  const auto accepted_at = [&](int64_t ms) {
+    q.now.wall_ms = begin_ms + ms;
+    std::vector<int64_t> offsets;
+    for (int i = 0; i < 4; ++i) {
+      for (const auto& [offset, deliveries] : q.fetch(10)) {
+        REQUIRE(q.ack(offset, AcknowledgeType::accept) == ErrorCode::none);
+        offsets.push_back(offset);
+      }
+    }
+    q.store();
+    q.fail_over();
+    return offsets;
+  };
+  CHECK(accepted_at(0).empty());
+  CHECK(accepted_at(10) == std::vector<int64_t>{1});
+  q.damaged = {Offset(1), Offset(4)};
+  CHECK(accepted_at(50) == std::vector<int64_t>{0, 4});
+  CHECK(q.stored.first_incomplete() == Offset(1));
+  q.damaged = {};
+  CHECK(accepted_at(60) == std::vector<int64_t>{2});
+  CHECK(accepted_at(90) == std::vector<int64_t>{3});
+  CHECK(q.stored.first_incomplete() == Offset(5));
+}
+
+TEST_CASE("the upcoming records are the earliest ones between two others") {
+  std::mt19937 dice(GENERATE(1U, 2U));
+  WaitingRecords waiting({});
+  std::vector<Due> all;
+  for (Offset at(0); at.v < 5'000; ++at) {
+    all.push_back({1 + static_cast<int64_t>(dice() % 1'000), at});
+    REQUIRE(waiting.add(all.back(), 0));
+  }
+  std::ranges::sort(all);
+  for (const auto& [after, last, count] :
+       {std::tuple(0L, 4'999L, 1L), {100, 4'999, 300}, {100, 150, 300}, {2'000, 4'999, 9'000}}) {
+    std::vector<Due> found =
+        waiting.upcoming(all.begin()[after], all.begin()[last], static_cast<size_t>(count));
+    std::ranges::sort(found);
+    CHECK(found == std::vector(all.begin() + after + 1, all.begin() + std::min(last, after + count) + 1));
+  }
 }
 
 TEST_CASE("a write of delays is accepted only in its turn") {
