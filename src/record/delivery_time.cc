@@ -8,7 +8,8 @@
 namespace millrace::record {
 namespace {
 
-constexpr int64_t kDeliveryMsMin = 100'000'000'000;      // 1973
+constexpr int64_t kDeliveryMsMin =
+    1'000'000'000'000;  // 2001; less is Unix seconds, or a date such as 202703010900
 constexpr int64_t kDeliveryMsMax = 253'402'300'799'999;  // the end of 9999
 
 class TimeFields {
