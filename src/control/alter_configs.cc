@@ -277,6 +277,14 @@ Outcome alter(const Alteration& a, const ConfigResource& resource, const meta::C
   return {};
 }
 
+// The previous release could not read the state of a record that waits, so the key would have no effect.
+Outcome check_can_delay(const meta::Image& image, const ConfigResource& resource, const Changes& changes) {
+  const auto delay = changes.find("share.redelivery.delay.ms");
+  if (resource.type != ResourceType::group || delay == changes.end() || !delay->second) return {};
+  const Status known = meta::check_format_level(image.format_level(), meta::kFormatTeams);
+  return known.ok() ? Outcome{} : refuse_config(ErrorCode::invalid_config, known.error().message);
+}
+
 }  // namespace
 
 // A lower minimum lets the high watermark pass replicas outside the ISR, so they lose their eligibility in
@@ -316,6 +324,7 @@ Decision<AlterConfigsReply> Controller::alter_each(const Request& request, const
       Changes changes;
       if (Outcome fine = collect(r, draft.image(), changes); !fine.ok()) return fine;
       if (Outcome fine = check_keeps_coordinator_state(r.resource, changes); !fine.ok()) return fine;
+      if (Outcome fine = check_can_delay(image_, r.resource, changes); !fine.ok()) return fine;
       if (Outcome fine = check_admits_clients(r.resource, draft.image().config(r.resource), changes);
           !fine.ok())
         return fine;

@@ -118,11 +118,21 @@ std::optional<AcceptedBatch> Produce::accept(const meta::Topic* known, uint64_t 
     return refuse(tag, records.view, ErrorCode::kafka_storage_error,
                   "the request is too large when decompressed; retry the remaining batches");
   const uint64_t inflated_before = codecs.inflated_bytes();
+  // The previous release could not read the state of a waiting record. A retention of 0 rejects all that would have to wait.
+  const bool can_delay = call_.view().image->format_level() >= meta::kFormatTeams;
+  if (!can_delay) rules.retention_ms = 0;
   Result<record::ValidatedBatch> valid = record::validate(records.view, rules, now, codecs, &record_errors);
   // A dead letter has the headers of its record, which may have come from a mirror.
   if (valid.code() == ErrorCode::invalid_record && from_broker(call_)) {
     rules.has_delivery_times = false;
     valid = record::validate(records.view, rules, now, codecs);
+  } else if (valid.code() == ErrorCode::invalid_record && !can_delay) {
+    rules.retention_ms = -1;
+    record_errors.clear();
+    valid = record::validate(records.view, rules, now, codecs, &record_errors);
+    if (valid.ok())
+      valid = Error(ErrorCode::invalid_record,
+                    "the header deliver-at needs a finalized upgrade: run \"millrace cluster finalize\"");
   }
   inflation_left_ -= std::min<size_t>(inflation_left_, codecs.inflated_bytes() - inflated_before);
   if (!valid.ok()) {

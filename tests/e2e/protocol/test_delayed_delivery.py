@@ -2,12 +2,15 @@
 
 import json
 import random
+import tarfile
 import time
 
 import pytest
 from confluent_kafka import Producer, ShareConsumer
 
-from lib.harness import array, assert_becomes, batch, i32, i64, record, text
+from lib import mirrors
+from lib.clients.disk_client import flip
+from lib.harness import ROOT, Broker, array, assert_becomes, batch, i32, i64, record, text
 from lib.protocol.share_member import DELETE_RECORDS, GROUP, Member
 from lib.services import millrace
 
@@ -71,6 +74,46 @@ def test_a_deleted_record_stops_waiting(broker):
     assert_becomes(lambda: (b.take(wait=50), b.progress()), ([], [(2, 0)]), "the new leader does not find it")
 
 
+@pytest.mark.parametrize("is_repaired", [False, True])
+def test_a_damaged_batch_holds_up_only_its_own_records(broker, is_repaired):
+    a = Member(broker, "jobs").prepare(EARLIEST).join()
+    due = now_ms() + 1000
+    for times in [due], [due - 1] * 20, [due + HOUR] * 3 + [due, None]:
+        assert a.produce("jobs", timed(*times))[0] == 0
+    assert (a.take(), a.acknowledge((25, 25, ACCEPT))) == ([(25, 25, 1)], 0)
+    broker.stop()
+    (segment,) = broker.directory.glob("jobs-0/*.log")
+    damaged = segment.read_bytes().index(b"%d" % (due - 1))
+    flip(segment, damaged)
+    b = Member(broker.start(), "jobs", "b").join()
+    assert sorted(arrivals(b, 2)) == [0, 24] and b.acknowledge((0, 0, ACCEPT), (24, 24, ACCEPT)) == 0
+    broker.stop()
+    if is_repaired:
+        assert mirrors.millrace("disk", "repair", segment.parent, "--skip-damaged", "--yes").returncode == 0
+    else:
+        flip(segment, damaged)  # as if an intact replica took over
+    c = Member(broker.start(), "jobs", "c").join()
+    if not is_repaired:
+        assert sorted(arrivals(c, 20)) == list(range(1, 21)) and c.acknowledge((1, 20, ACCEPT)) == 0
+    assert_becomes(lambda: (c.take(wait=50), c.progress()), ([], [(21, 3)]), "only the last three records wait")
+
+
+def test_nothing_asks_for_a_delay_before_an_upgrade_is_finalized(folder):
+    with tarfile.open(ROOT / "tests/formats/level-2.tar.xz") as archive:
+        archive.extractall(folder, filter="data")
+    with Broker(folder, directory=folder / "stopped").start() as broker:
+        c = broker.connect()
+        later = ["produce", "orders", "--delay", "1h"]
+        backoff = ["config", "set", "--group", "workers", "share.redelivery.delay.ms=1000"]
+        for words in later, backoff:
+            code, said = millrace(broker, *words, given="x\n")
+            assert code != 0 and "millrace cluster finalize" in said
+        assert c.produce("orders", timed(None, now_ms() - HOUR))[0] == 0
+        assert millrace(broker, "cluster", "finalize", "--yes")[0] == 0
+        for words in later, backoff:
+            assert_becomes(lambda: millrace(broker, *words, given="x\n")[0], 0, words[0])
+
+
 def test_the_delay_before_a_redelivery_grows(broker):
     a = Member(broker, "jobs").prepare({**EARLIEST, "share.redelivery.delay.ms": "150"}, 1).join()
     assert (a.take(), a.acknowledge((1, 4, ACCEPT))) == ([(0, 4, 1)], 0)
@@ -93,6 +136,7 @@ def test_a_record_that_cannot_be_delivered_at_its_time_is_rejected(broker):
     assert b.alter_config("other", {"message.deliver.at.enable": "false"}) == 0
     assert_becomes(lambda: b.produce("other", timed("soon", now_ms() + HOUR))[0], 0, "a topic may use the header otherwise")
     assert b.take() == [(0, 1, 1)]
+    assert "would be delivered at once" in millrace(broker, "produce", "other", "--delay", "1h", given="x\n")[1]
 
 
 @pytest.mark.long_broker
