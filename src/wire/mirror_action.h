@@ -31,6 +31,7 @@ enum class MirrorAction : int8_t {
   /// an `Offset` instead. The error is network_exception if the source cannot be reached.
   read_source,
   adopt_transactions,  ///< only from a broker: gives `Transactions` to their coordinators (txn::Adopt)
+  compare_users,       ///< fails with policy_violation if the source has other SCRAM users than this cluster
 };
 
 }  // namespace millrace

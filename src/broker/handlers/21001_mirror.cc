@@ -10,10 +10,10 @@ namespace millrace::broker {
 namespace {
 
 // For the audit log; empty for the actions that change nothing.
-constexpr std::string_view kMirrorVerbs[] = {"",        "",       "create",  "alter",    "delete",
-                                             "pause",   "resume", "promote", "failover", "resync",
-                                             "reverse", "",       "",        "",         ""};
-static_assert(std::size(kMirrorVerbs) == static_cast<size_t>(MirrorAction::adopt_transactions) + 1);
+constexpr std::string_view kMirrorVerbs[] = {"",       "",        "create",   "alter",  "delete",  "pause",
+                                             "resume", "promote", "failover", "resync", "reverse", "",
+                                             "",       "",        "",         ""};
+static_assert(std::size(kMirrorVerbs) == static_cast<size_t>(MirrorAction::compare_users) + 1);
 
 Status admit_mirror_request(const Call& call, const wire::MirrorRequest& request) {
   const size_t number = static_cast<uint8_t>(request.action);

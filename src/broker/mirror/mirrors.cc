@@ -143,7 +143,8 @@ void Mirrors::serve(const wire::MirrorRequest& request, const Reply& reply) {
   if (commands_.size() == kMirrorCommandsMax)
     return reply(mirror_response_of(
         Error(ErrorCode::policy_violation, "This broker works on too many commands for mirrors at once.")));
-  if (action == MirrorAction::read_source) return read_source(request, reply);
+  if (action == MirrorAction::read_source || action == MirrorAction::compare_users)
+    return read_source(request, reply);
   const auto command = std::make_shared<MirrorCommand>(state_, request);
   command->run([finish = begin_command(command, reply)](const Status& outcome) {
     finish(mirror_response_of(outcome));

@@ -107,26 +107,6 @@ Status print_failover(const wire::MirrorResponse& response, Output output) {
   return print_table(table, output, "no topic has failed over");
 }
 
-Error not_promotable(const MirroredTopic& topic) {
-  const bool is_copy = topic.phase >= 0;
-  return Error(ErrorCode::io_error,
-               fmt::format("{} is {}, and cannot be promoted. {}{}", topic.name, name_of(phase_in(topic)),
-                           topic.problem, is_copy ? ". `millrace mirror status` shows your choices" : ""));
-}
-
-/// Fails before anything has changed if the promotion would leave out a topic, or make a wrong copy writable.
-Status check_promotion(Session& session, const MirrorVerb& options) {
-  TRY_ASSIGN(const wire::MirrorResponse response,
-             client::ask_mirror(session, MirrorAction::status, options.request));
-  if (response.mirrors.size() != 1) return Error(ErrorCode::invalid_argument, "name one mirror");
-  for (const MirroredTopic& topic : response.mirrors[0].topics) {
-    const meta::MirrorPhase phase = phase_in(topic);
-    if (topic.phase < 0 || phase == meta::MirrorPhase::stopped || phase == meta::MirrorPhase::resyncing)
-      return not_promotable(topic);
-  }
-  return options.no_verify ? Status() : compare_for_promotion(session, response.mirrors[0]);
-}
-
 /// What a promotion or a failover still waits for; empty at its end.
 Result<std::string> awaited_by(const MirrorVerb& options, const wire::MirrorResponse::MirrorStatus& mirror) {
   const bool promotes = options.action == MirrorAction::promote;
@@ -135,7 +115,8 @@ Result<std::string> awaited_by(const MirrorVerb& options, const wire::MirrorResp
   for (const MirroredTopic& topic : mirror.topics) {
     const meta::MirrorPhase phase = phase_in(topic);
     if (has_ended(phase) || (!promotes && topic.phase < 0)) continue;
-    if (promotes && !is_promoting(phase) && phase != meta::MirrorPhase::sealing) return not_promotable(topic);
+    if (promotes && !is_promoting(phase) && phase != meta::MirrorPhase::sealing)
+      return client::not_promotable(topic);
     awaited = fmt::format("waiting for {}. {}", topic.name, topic.problem);
   }
   if (awaited.empty() || !promotes) return awaited;
@@ -187,7 +168,12 @@ Result<ExitCode> execute(const MirrorVerb& options, const CommandContext& contex
         options.yes,
         "this makes the topics of this cluster read-only, and overwrites the offsets of its groups"));
   TRY_ASSIGN(const std::unique_ptr<Session> session, Session::open(context.connection));
-  if (options.action == MirrorAction::promote) TRY(check_promotion(*session, options));
+  if (options.action == MirrorAction::promote) {
+    const Status checked = client::check_promotion(
+        *session, options.request, {!options.no_verify, !options.ignores_users}, show_comparison);
+    progress("");
+    TRY(checked);
+  }
   TRY_ASSIGN(const wire::MirrorResponse response,
              client::ask_mirror(*session, options.action, options.request));
   if (options.action == MirrorAction::status) return finish(print_mirrors(response, context.output));

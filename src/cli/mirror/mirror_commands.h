@@ -3,7 +3,7 @@
 
 #include "cli/context.h"
 #include "cli/exit_codes.h"
-#include "client/admin/mirrors.h"
+#include "client/admin/mirror_comparison.h"
 
 namespace millrace::cli {
 
@@ -14,6 +14,7 @@ struct MirrorVerb {
   bool yes = false;
   bool no_wait = false;
   bool no_verify = false;
+  bool ignores_users = false;
 };
 struct MirrorCheck {
   ConnectionOptions source;
@@ -28,8 +29,8 @@ struct MirrorVerify {
 /// Reads the id of the source cluster. Its errors name the options for the source, and not those for this cluster.
 Result<std::string> source_cluster_id(client::Session& source);
 
-/// Compares the topics of `mirror` that are not writable yet with the source, and fails at the first difference.
-Status compare_for_promotion(client::Session& session, const wire::MirrorResponse::MirrorStatus& mirror);
+/// A client::ComparisonProgress for the terminal.
+bool show_comparison(const client::TopicPartition& where);
 
 Result<ExitCode> execute(const MirrorVerb& options, const CommandContext& context);
 Status execute(const MirrorCheck& options, const CommandContext& context);

@@ -62,8 +62,11 @@ void add_mirror_verb(CommandTable& table, CLI::App& family, MirrorAction action,
       ->required(action != status);
   if (action != MirrorAction::remove) add_mirror_topics(c, request.topics);
   if (waits) c->add_flag("--no-wait", options.no_wait, "Do not wait until the topics are writable");
-  if (action == promote)
+  if (action == promote) {
+    c->add_flag("--ignore-users", options.ignores_users,
+                "Promote although the clusters have different SCRAM users");
     c->add_flag("--no-verify", options.no_verify, "Do not compare the records of both clusters first");
+  }
   if (action == failover || action == resync || action == reverse) add_yes(c, options.yes);
   if (action == resume)
     c->add_flag("--accept-compaction", request.accepts_compaction,

@@ -39,10 +39,9 @@ Status execute(const UserImport& options, const CommandContext& context) {
   TRY_ASSIGN(const KafkaUsers users, read_kafka_users(options.directory));
   TRY_ASSIGN(const auto session, Session::open(context.connection));
   // Kafka would ignore the keys, and store an empty password.
-  const Result<wire::MirrorResponse> own_answer = client::ask_mirror(*session, MirrorAction::describe, {});
-  if (own_answer.code() == ErrorCode::unsupported_version)
+  TRY_ASSIGN(const bool is_millrace, client::is_millrace(*session));
+  if (!is_millrace)
     return Error(ErrorCode::invalid_argument, "this is not a Millrace cluster; name the new cluster with -b");
-  TRY(own_answer);
   TRY_ASSIGN(const client::ScramUsers present, client::describe_users(*session));
   Table table({{"user", "USER"}, {"result", "RESULT"}});
   Status done;

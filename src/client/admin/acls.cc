@@ -1,5 +1,7 @@
 #include "client/admin/acls.h"
 
+#include "client/admin/mirrors.h"
+#include "security/acls/roles.h"
 #include "wire/messages/create_acls.h"
 #include "wire/messages/delete_acls.h"
 #include "wire/messages/describe_acls.h"
@@ -35,6 +37,12 @@ Acl acl_of_response(const Pattern& pattern, const Entry& entry) {
 }  // namespace
 
 Status create_acls(Session& session, const std::set<Acl>& acls) {
+  if (std::ranges::any_of(acls, security::is_role_assignment)) {
+    TRY_ASSIGN(const bool has_roles, is_millrace(session));
+    if (!has_roles)
+      return Error(ErrorCode::unsupported_version,
+                   "this is not a Millrace cluster: it would store the assignment of a role, and ignore it");
+  }
   wire::CreateAclsRequest request;
   for (const Acl& acl : acls) {
     auto& creation = request.creations.emplace_back();

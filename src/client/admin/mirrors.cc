@@ -12,11 +12,18 @@ Result<wire::MirrorResponse> ask_mirror(Session& session, MirrorAction action, w
   request.action = static_cast<int8_t>(action);
   std::function<ErrorCode(const wire::MirrorResponse&)> error_of;
   if (action != MirrorAction::status && action != MirrorAction::describe &&
-      action != MirrorAction::read_source)
+      action != MirrorAction::read_source && action != MirrorAction::compare_users)
     error_of = [](const auto&) { return ErrorCode::none; };
   TRY_ASSIGN(wire::MirrorResponse response, session.call(Target::any(), std::move(request), error_of));
   TRY(status_of_result(response));
   return response;
+}
+
+Result<bool> is_millrace(Session& session) {
+  const Result<wire::MirrorResponse> answer = ask_mirror(session, MirrorAction::describe, {});
+  if (answer.code() == ErrorCode::unsupported_version) return false;
+  if (answer.code() != ErrorCode::cluster_authorization_failed) TRY(answer);
+  return true;
 }
 
 void check_mirror_source(Client& source, Done<void> done) {

@@ -5,13 +5,14 @@ import base64
 import json
 import random
 import re
+import shutil
 import time
 
 import confluent_kafka
 import pytest
 from confluent_kafka.admin import AdminClient, ConfigResource
 
-from lib.harness import OWN_ENVIRONMENT, Broker, Connection, assert_becomes, eventually, poll_until
+from lib.harness import OWN_ENVIRONMENT, Broker, Connection, assert_becomes, batch, eventually, poll_until
 from lib.mirrors import Mirror
 from lib.pipelines.connect import PLAIN_JSON, Connect, consume, produce
 from lib.platform.console import Console, dev_cluster, secure_console
@@ -601,3 +602,29 @@ def test_a_mirror_is_paused_resumed_and_promoted(open_tab, way, folder):
             assert_becomes(lambda: mirror.row("t")["state"], state, verb)
         tab.sees("promoted")
         assert values + write(servers, "t", 1) == read(servers, "t")
+
+
+def test_a_promotion_compares_the_clusters_first(open_tab, folder):
+    with Broker(folder, "source").start() as source, start_platform(folder, ["console"]) as node:
+        mirror = Mirror(f"127.0.0.1:{node.port}")
+        assert source.connect().create_topic("t") == 0 == source.stop()
+        shutil.copytree(source.directory, folder / "older")
+        assert source.start().connect().produce("t", batch([b"first history"]))[0] == 0
+        mirror("create", "--source", f"127.0.0.1:{source.port}")
+        mirror.await_copy("t")
+        mirror("pause")
+        assert source.stop() == 0
+        shutil.rmtree(source.directory)
+        shutil.move(folder / "older", source.directory)
+        assert source.start().connect().produce("t", batch([b"other history"]))[0] == 0
+        assert millrace(source, "user", "create", "ann")[0] == 0
+        tab = open_tab(node.console.url)
+        tab.refusals_expected = True
+        tab.go("/mirrors/m", "paused")
+        tab.form("Promote", "Promote", {CONFIRM: "m"}, closes=False)
+        tab.sees("only the source has ann")
+        tab.page.get_by_label("Require the same users in both clusters").uncheck()
+        assert "--ignore-users" in tab.command()
+        tab.submit("Promote", closes=False)
+        tab.sees("the logs differ at offset 0")
+        assert mirror.row("t")["state"] == "paused"

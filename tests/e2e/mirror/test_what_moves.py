@@ -162,6 +162,31 @@ def test_a_promotion_notices_records_that_differ(folder, source, target):
     assert mirror.row("t")["state"] == "paused"
 
 
+def test_a_promotion_notices_users_that_differ(folder, source):
+    def refusal():
+        refused = mirror.attempt("promote", "--no-verify", "--timeout", 30)
+        assert refused.returncode == 1 and mirror.row("t")["state"] == "following"
+        return refused.stderr
+
+    def add_users(side, *names):
+        for name in names:
+            side.tool("user", "create", name).check_returncode()
+
+    for topic in "t", "first":
+        write(source.servers, topic, 1)
+    with Side(folder, "target", "super.users=User:admin").start() as target:
+        add_users(source, "ann", "bob")
+        add_users(target, "admin", "ann", "deleted")
+        mirror = mirror_of(source, target)
+        mirror.await_copy("t", "first")
+        assert "only the source has bob." in refusal()
+        add_users(target, "bob")
+        assert "only this cluster has deleted." in refusal()
+        mirror("promote", "--topics", "first", "--ignore-users", "--no-wait")
+        target.tool("user", "delete", "deleted", "--yes").check_returncode()
+        mirror("promote", "--timeout", 60)
+
+
 def test_a_resync_keeps_the_settings_of_this_cluster(folder, source):
     own = {"remote.storage.enable": "true", "min.insync.replicas": "3"}
     write(source.servers, "t", 1)

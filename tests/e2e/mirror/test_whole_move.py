@@ -11,7 +11,7 @@ import pytest
 
 from lib.clusters.cluster_under_test import Cluster, Loopback
 from lib.harness import BINARY, OWN_ENVIRONMENT, ROOT, Connection, eventually, free_ports
-from lib.mirrors import ONE_PARTITION_EACH
+from lib.mirrors import ONE_PARTITION_EACH, millrace
 from lib.peers.apache_kafka import JAVA, Kafka
 from lib.peers.frameworks import FlinkJob
 from lib.peers.java_programs import Reader, send
@@ -205,6 +205,12 @@ def test_a_cluster_moves_with_its_users_and_applications(folder):
         assert list(controller.directory.glob("__cluster_metadata-0/*.checkpoint")), "the users are in a snapshot and in the log"
         checked, *_ = follow("1. Check")
         assert "blocks" not in checked and "unknown" not in checked and "share group workers" in checked, checked
+        old.run("role grant team --topic jobs --consumer")
+        eventually(lambda: all(old.rows("role list") for _ in brokers), 30, 0.2)
+        for words in "role assign team --user app", "produce jobs --delay 1h":
+            refused = millrace(*words.split(), "-b", kafka, "--command-config", old.file())
+            assert refused.returncode != 0 and re.search("and ignore it|delivered at once", refused.stderr), "Kafka has neither"
+        old.run("role delete team --yes")
         follow("2. Create")
         applications = Applications(folder, stack.enter_context(Jvm(old, "streams")))
         applications.run(old)

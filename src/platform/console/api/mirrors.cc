@@ -1,6 +1,5 @@
 // The mirrors of the cluster: their lags and problems, and the commands for a whole mirror.
-#include "client/admin/mirrors.h"
-
+#include "client/admin/mirror_comparison.h"
 #include "platform/console/api/call.h"
 #include "wire/mirror_phase.h"
 
@@ -41,12 +40,30 @@ Answer list_mirrors(const Call& call) {
   return json_answer(mirrors);
 }
 
-Answer change_mirror(MirrorAction action, const Call& call) {
+wire::MirrorRequest mirror_request_of(const Call& call) {
   wire::MirrorRequest request;
   request.name = call.name();
   request.topics = call.text("topics");
-  TRY(client::ask_mirror(call.session(), action, std::move(request)));
+  return request;
+}
+
+Answer change_mirror(MirrorAction action, const Call& call) {
+  TRY(client::ask_mirror(call.session(), action, mirror_request_of(call)));
   return json_answer();
+}
+
+// The comparison reads all records, so the page gets its progress. If the page has gone, nothing is promoted.
+Status promote_mirror(const Call& call, Stream& stream) {
+  const wire::MirrorRequest request = mirror_request_of(call);
+  const client::PromotionChecks checks{.compares_records = member(call.body, "no_verify") != true,
+                                       .compares_users = member(call.body, "ignore_users") != true};
+  TRY(client::check_promotion(call.session(), request, checks, [&](const client::TopicPartition& where) {
+    return stream.write_line({{"comparing", client::to_string(where)}}) && !*stream.stopped;
+  }));
+  if (*stream.stopped) return ErrorCode::cancelled;
+  TRY(client::ask_mirror(call.session(), MirrorAction::promote, request));
+  stream.write_line({{"end", true}});
+  return {};
 }
 
 }  // namespace
@@ -57,8 +74,8 @@ void add_mirror_routes(Routes& routes) {
              std::bind_front(change_mirror, MirrorAction::pause));
   routes.add("POST", "/mirrors/{name}/resume", "Resume a mirror",
              std::bind_front(change_mirror, MirrorAction::resume));
-  routes.add("POST", "/mirrors/{name}/promote", "Begin a promotion",
-             std::bind_front(change_mirror, MirrorAction::promote));
+  routes.add_stream("POST", "/mirrors/{name}/promote", "Compare the clusters, and begin a promotion",
+                    promote_mirror, Effect::changes);
 }
 
 }  // namespace millrace::console

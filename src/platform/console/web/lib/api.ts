@@ -116,10 +116,10 @@ export class Attempts {
     }
   }
   /** As stream(). The last line has the member `end`. */
-  stream(key: string, path: string, body: unknown, take: (lines: any[]) => void) {
+  stream(key: string, path: string, body: unknown, take: (lines: any[]) => void, signal?: AbortSignal) {
     return this.run(key, async (headers) => {
       let ended = false;
-      await stream("POST", path, { body, headers }, (lines) => ((ended ||= !!lines.at(-1)?.end), take(lines)));
+      await stream("POST", path, { body, headers, signal }, (lines) => ((ended ||= !!lines.at(-1)?.end), take(lines)));
       if (!ended) throw new Error(broken);
     });
   }

@@ -1,10 +1,11 @@
 // Mirrors: how far each topic is behind its source, and the planned switch.
 import type { ComponentChildren as Children } from "preact";
-import { change, pathOf, usePoll } from "../lib/api";
+import { useEffect, useState } from "preact/hooks";
+import { attempts, change, pathOf, refresh, usePoll, writeJson } from "../lib/api";
 import { command, count, duration, named, option, plural, sum } from "../lib/format";
 import { link } from "../lib/location";
 import type { Mirror } from "../lib/shapes";
-import { Action, type Close, Field, Form, useFields } from "../parts/form";
+import { Action, Check, type Close, Field, Form, useFields } from "../parts/form";
 import { Empty, Failure, Notice, Page, State } from "../parts/layout";
 import { RowLink, Table } from "../parts/table";
 
@@ -57,6 +58,8 @@ export function Mirrors() {
   );
 }
 
+const topicsField = { label: "Topics", placeholder: "all", hint: "A regular expression that matches their whole names." };
+
 function Change({ name, verb, close, children }: Close & { name: string; verb: string; children: Children }) {
   const [form, bind] = useFields({ topics: "" });
   const word = verb.toLowerCase();
@@ -65,12 +68,51 @@ function Change({ name, verb, close, children }: Close & { name: string; verb: s
       title={`${verb} the mirror`}
       verb={verb}
       close={close}
-      confirm={word === "promote" ? name : undefined}
       submit={() => change("POST", pathOf("mirrors", name, `/${word}`), form)}
       command={command("mirror", word, named(name), option("--topics", form.topics))}
     >
       <p>{children}</p>
-      <Field label="Topics" placeholder="all" hint="A regular expression that matches their whole names." {...bind("topics")} />
+      <Field {...topicsField} {...bind("topics")} />
+    </Form>
+  );
+}
+
+function Promotion({ name, close }: Close & { name: string }) {
+  const [form, bind] = useFields({ topics: "" });
+  const [comparesRecords, setComparesRecords] = useState(true);
+  const [comparesUsers, setComparesUsers] = useState(true);
+  const [comparing, setComparing] = useState("");
+  // Cancel must not leave a comparison running that ends in the promotion.
+  const [running] = useState(() => new AbortController());
+  useEffect(() => () => running.abort(), []);
+  const body = { ...form, no_verify: !comparesRecords, ignore_users: !comparesUsers };
+  const show = (lines: { comparing?: string }[]) => setComparing(lines.at(-1)?.comparing ?? "");
+  const submit = () =>
+    attempts
+      .stream(writeJson([name, body]), pathOf("mirrors", name, "/promote"), body, show, running.signal)
+      .finally(() => (setComparing(""), refresh()));
+  const flags = [!comparesRecords && "--no-verify", !comparesUsers && "--ignore-users"] as const;
+  return (
+    <Form
+      title="Promote the mirror"
+      verb="Promote"
+      close={close}
+      confirm={name}
+      submit={submit}
+      command={command("mirror", "promote", named(name), option("--topics", form.topics), ...flags)}
+    >
+      <p>
+        Stop the producers and consumers of the source first. When everything is copied, the topics become writable and no longer
+        follow the source.
+      </p>
+      <Field {...topicsField} {...bind("topics")} />
+      <Check checked={comparesRecords} set={setComparesRecords}>
+        Compare all records first
+      </Check>
+      <Check checked={comparesUsers} set={setComparesUsers}>
+        Require the same users in both clusters
+      </Check>
+      {comparing && <Notice>Comparing {comparing}. Keep this form open until the comparison has ended.</Notice>}
     </Form>
   );
 }
@@ -78,8 +120,6 @@ function Change({ name, verb, close, children }: Close & { name: string; verb: s
 const effects = {
   Pause: "Nothing is copied until you resume. A topic stops if the source deletes records that are not yet copied.",
   Resume: "Copying continues, and a promotion that is still waiting is cancelled.",
-  Promote:
-    "Stop the producers and consumers of the source first. When everything is copied, the topics become writable and no longer follow the source.",
 };
 
 export function MirrorPage({ name }: { name: string }) {
@@ -95,6 +135,7 @@ export function MirrorPage({ name }: { name: string }) {
       )}
     />
   ));
+  actions.push(<Action label="Promote" form={(close) => <Promotion name={name} close={close} />} />);
   return (
     <Page
       title={name}
