@@ -86,7 +86,7 @@ def test_a_session_has_the_rights_of_its_token_outlives_it_and_ends_with_the_log
     tab.go("/topics/ann-notes")
     tab.form("Produce", "Send", {"Value": "after two lives of a token"})
     tab.sees("after two lives")
-    assert site.provider_log().count("granted refresh_token") >= 2
+    assert site.provider_log().count("granted refresh_token openid kafka") >= 2, "Entra ID needs the scopes in a renewal"
 
     (cookie,) = tab.page.context.cookies(site.url + "/api/session")
     with_cookie = lambda path: Console(site.url).get(path, headers={"cookie": f"{cookie['name']}={cookie['value']}"})[0]  # noqa: E731

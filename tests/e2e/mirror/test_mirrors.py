@@ -576,7 +576,7 @@ def test_logins_and_acls(folder, at_once):
     with Side(folder, "source", *secured) as source, Side(folder, "target", *secured) as target:
         old, new = users.session(source.start(), "admin"), users.session(target.start(), "admin")
         ann = users.session(target, "ann")
-        assert {ask(ann, "Mirror", 0, Action=action, Name="m")["ErrorCode"] for action in range(15)} == {
+        assert {ask(ann, "Mirror", 0, Action=action, Name="m")["ErrorCode"] for action in range(16)} == {
             CLUSTER_AUTHORIZATION_FAILED
         }
         login = [
@@ -622,6 +622,34 @@ def test_logins_and_acls(folder, at_once):
             back("alter", "--acls")
         assert_becomes(lambda: names(old), ["kafka-cluster"], "the ACLs on the way back")
         back.await_problem("copied", "following", "does not let the mirror's user see it")
+
+
+@pytest.mark.mirror
+def test_the_way_back_removes_no_acl_that_was_never_copied(folder):
+    def write_login(name, side, user):
+        login = f"security.protocol=SASL_PLAINTEXT\nsasl.mechanisms=SCRAM-SHA-256\nsasl.username={user}\nsasl.password={user}-password"
+        (folder / f"{name}.properties").write_text(f"bootstrap.servers={side.servers}\n{login}")
+
+    secured = [*users.secured(folder, "admin=admin-password\nann=ann-password\n"), f"mirror.secrets.dir={folder}"]
+    with Side(folder, "source", *secured) as source, Side(folder, "target", *secured) as target:
+        old, new = users.session(source.start(), "admin"), users.session(target.start(), "admin")
+        write_login("old", source, "ann")
+        write_login("new", target, "admin")
+        needs = [rights.Need(rights.TOPIC, "t", right) for right in (rights.READ, rights.DESCRIBE_CONFIGS)]
+        ask(old, "CreateAcls", 3, Creations=[rights.acl(need) for need in needs])
+        users.set_quota(old, {"user": "ann"}, 1_000_000.0)
+        before = users.acls(old)
+        assert before and old.create_topic("t") == 0 == old.produce("t", batch([b"a"]))[0]
+        mirror, back = (Mirror(side.servers, "--command-config", folder / "new.properties") for side in (target, source))
+        mirror("create", "--source", source.servers, "--secrets", "old")
+        eventually(lambda: "the ACLs cannot be copied" in mirror.attempt("status").stdout, 30, 0.2)
+        mirror.await_copy("t")
+        mirror("failover", "--timeout", 60)
+        ask(new, "CreateAcls", 3, Creations=[users.READ_ORDERS])
+        users.set_quota(new, {"user": "bob"}, 2_000_000.0)
+        back("reverse", "--source", target.servers, "--secrets", "new", "--yes")
+        assert_becomes(lambda: sorted(users.acls(old)), sorted(before + users.acls(new)), "the ACLs of both clusters")
+        assert_becomes(lambda: sorted(users.quotas(old)), [1_000_000.0, 2_000_000.0], "and their quotas")
 
 
 @pytest.mark.mirror

@@ -110,10 +110,13 @@ def test_the_groups_of_a_token_give_roles(site):
     assert_becomes(lambda: readable(eve), ["orders", "cards"], "a nested claim")
     assert readable(site.with_token("eve", **{"realm_access.roles": "data"})) == ["orders", "cards"], "a name with dots"
     assert readable(site.with_token("data", groups=["data"])) == [], "neither another claim nor a user of that name"
-    assert ask(eve, "CreateDelegationToken", 3)["ErrorCode"] == 0
+    token = ask(eve, "CreateDelegationToken", 3)
+    assert token["ErrorCode"] == 0 == ask(eve, "RenewDelegationToken", 2, Hmac=token["Hmac"])["ErrorCode"]
     site.with_token("eve", eve, realm_access={"roles": ["data", "summer"]})
     assert_becomes(lambda: readable(eve), ["orders"], "a re-authentication brings the present groups")
     assert ask(eve, "CreateDelegationToken", 3)["ErrorCode"] == TOKEN_DENIED, "a delegation token would escape the denial"
+    assert ask(eve, "RenewDelegationToken", 2, Hmac=token["Hmac"])["ErrorCode"] == TOKEN_DENIED, "and so would an earlier one"
+    assert ask(eve, "ExpireDelegationToken", 2, Hmac=token["Hmac"], ExpiryTimePeriodMs=-1)["ErrorCode"] == 0
 
 
 def test_roles_in_apply_and_export(site):

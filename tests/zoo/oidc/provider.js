@@ -43,6 +43,6 @@ const provider = new Provider(`http://localhost:${port}`, {
     },
   },
 });
-provider.on("grant.success", (context) => console.log("granted", context.oidc.params.grant_type));
+provider.on("grant.success", (context) => console.log("granted", context.oidc.params.grant_type, context.oidc.params.scope));
 provider.on("grant.revoked", () => console.log("revoked"));
 provider.listen(port, "127.0.0.1", () => console.log("listening"));
