@@ -30,8 +30,7 @@ class TableTopics {
     bool lacks_rows = false;        ///< retention had deleted records before this call turned it off
     /// No tombstone can ever name a row: the records have no key, or their content chooses their topic.
     bool hides_keys = false;
-    bool keeps_topic =
-        false;  ///< no transform sends the records elsewhere, so their topic has no other table
+    bool takes_truncation = false;  ///< the transforms pass the event of a truncation on to the rows' topic
   };
   struct Removal {
     const TableTopic& table;
@@ -43,6 +42,11 @@ class TableTopics {
     std::function<Status()> keep_alive{};  ///< is called about once a second, or more often
   };
 
+  struct Contents {
+    bool has_own = false;     ///< the topic may have records of the table
+    bool has_others = false;  ///< it may have, or get, those of another table or connector
+  };
+
   virtual ~TableTopics() = default;
 
   /// Call it before the table's first record, and when its key changes. Cheap if nothing has changed.
@@ -51,10 +55,15 @@ class TableTopics {
   /// By TableTopic::topic, for the declared tables whose topics exist: a text that a recreated topic does not have.
   virtual Result<std::map<std::string, std::string>> identities() = 0;
 
-  // These two come after all earlier batches, and before any record of the current one.
+  /// Whether the transforms send another declared table to the same topic.
+  virtual bool is_shared(const TableTopic& table) = 0;
+
+  // The rest comes after all earlier batches, and before any record of the current one.
 
   /// Where the topic ends now, as a text for an offset. Empty if it has no records.
   virtual Result<std::string> ends(const TableTopic& table) = 0;
+  /// Reads the topic if a transform has chosen it. Nothing if the content of each row chooses its topic.
+  virtual Result<std::optional<Contents>> contents(const Removal& removal) = 0;
   /// Reads the whole topic, and returns the number of tombstones that it has written. Nothing if several tables share
   /// the topic and a record does not show its table.
   virtual Result<std::optional<int64_t>> remove_keys(const Removal& removal) = 0;

@@ -38,17 +38,33 @@ class KeyRemoval {
         shares.push_back({share_.divisor * 2, share_.remainder + share_.divisor});
         continue;
       }
-      if (found.code() == ErrorCode::topic_authorization_failed)
-        return Error(found.code(),
-                     fmt::format("the task's login needs the right Read on topic {}, to find the keys of the "
-                                 "rows that the table no longer has",
-                                 topic_));
-      TRY(found);
+      TRY(with_needed_right(found));
       TRY(write_tombstones());
     }
     TRY(announce(std::nullopt));
     TRY(output_.settle());
     return std::optional(written_);
+  }
+
+  Result<TableTopics::Contents> contents() {
+    TRY(output_.settle());
+    TRY_ASSIGN(starts_, bounds(client::kEarliest, false));
+    TRY_ASSIGN(ends_, bounds(client::kLatest, false));
+    TableTopics::Contents found{.has_others = is_shared_};
+    if (ends_.empty()) return found;
+    TRY(make_headers());
+    const auto visit = [&](const client::TopicPartition& where,
+                           const client::FetchedRecord& record) -> Status {
+      if (!record.value) return {};
+      TRY_ASSIGN(const bool is_ours, is_own(where, record));
+      (is_ours ? found.has_own : found.has_others) = true;
+      return found.has_own && found.has_others ? Status(ErrorCode::cancelled) : Status();
+    };
+    const Status read =
+        read_topics(output_.session, starts_, ends_, false, visit, [this] { return keep_alive(); });
+    found.has_own = found.has_own || has_unknown_table_;
+    if (!found.has_own || !found.has_others) TRY(with_needed_right(read));
+    return found;
   }
 
  private:
@@ -68,6 +84,14 @@ class KeyRemoval {
 
   Result<TopicOffsets> bounds(int64_t which, bool only_committed) const {
     return topic_bounds(output_.session, std::vector{topic_}, which, only_committed);
+  }
+
+  Status with_needed_right(const Status& read) const {
+    if (read.code() != ErrorCode::topic_authorization_failed) return read;
+    return Error(read.code(),
+                 fmt::format("the task's login needs the right Read on topic {}, to find the records of rows "
+                             "that the table no longer has, or that a snapshot would repeat",
+                             topic_));
   }
 
   Datum text(std::string_view value) const {
@@ -272,6 +296,12 @@ Result<std::optional<int64_t>> remove_topic_keys(const SourceOutput& output,
                                                  const TableTopics::Removal& removal,
                                                  const std::string& topic, bool is_shared) {
   return KeyRemoval(output, removal, topic, is_shared).run();
+}
+
+Result<TableTopics::Contents> find_topic_contents(const SourceOutput& output,
+                                                  const TableTopics::Removal& removal,
+                                                  const std::string& topic, bool is_shared) {
+  return KeyRemoval(output, removal, topic, is_shared).contents();
 }
 
 }  // namespace millrace::connect

@@ -23,5 +23,9 @@ struct SourceOutput {
 Result<std::optional<int64_t>> remove_topic_keys(const SourceOutput& output,
                                                  const TableTopics::Removal& removal,
                                                  const std::string& topic, bool is_shared);
+/// As TableTopics::contents(), with the same arguments.
+Result<TableTopics::Contents> find_topic_contents(const SourceOutput& output,
+                                                  const TableTopics::Removal& removal,
+                                                  const std::string& topic, bool is_shared);
 
 }  // namespace millrace::connect

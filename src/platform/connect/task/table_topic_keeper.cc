@@ -89,7 +89,7 @@ Result<TableTopics::Facts> TableTopicKeeper::declare(const TableTopic& table) {
               .takes_tombstones = !hides_keys && route.keeps_tombstones,
               .gets_every_row = !has_transform("Filter"),
               .hides_keys = hides_keys,
-              .keeps_topic = route.topic == table.topic && !routes_by_content() && !unwraps};
+              .takes_truncation = !routes_by_content() && !unwraps};
   Target& target = targets_[route.topic];
   target.keeping = std::max(target.keeping, keeping_for(table));
   target.sources.insert(table.topic);
@@ -246,13 +246,27 @@ Result<std::string> TableTopicKeeper::ends(const TableTopic& table) {
   return text;
 }
 
-Result<std::optional<int64_t>> TableTopicKeeper::remove_keys(const Removal& removal) {
+bool TableTopicKeeper::is_shared(const TableTopic& table) {
+  const auto target = targets_.find(output_.pipeline.route(table.topic).topic);
+  return target != targets_.end() &&
+         target->second.sources.size() > target->second.sources.count(table.topic);
+}
+
+Result<std::optional<TableTopics::Contents>> TableTopicKeeper::contents(const Removal& removal) {
+  if (routes_by_content_) return std::optional<Contents>();
   const std::string topic = output_.pipeline.route(removal.table.topic).topic;
-  const bool is_shared = targets_.contains(topic) &&
-                         std::ranges::any_of(targets_.at(topic).sources, [&](const std::string& source) {
-                           return source != removal.table.topic;
-                         });
-  return remove_topic_keys(output_, removal, topic, is_shared);
+  const bool has_others = is_shared(removal.table);
+  if (topic == removal.table.topic && !has_others) {
+    TRY_ASSIGN(const std::string offsets, ends(removal.table));
+    return std::optional(Contents{.has_own = !offsets.empty()});
+  }
+  TRY_ASSIGN(const Contents found, find_topic_contents(output_, removal, topic, has_others));
+  return std::optional(found);
+}
+
+Result<std::optional<int64_t>> TableTopicKeeper::remove_keys(const Removal& removal) {
+  return remove_topic_keys(output_, removal, output_.pipeline.route(removal.table.topic).topic,
+                           is_shared(removal.table));
 }
 
 }  // namespace millrace::connect

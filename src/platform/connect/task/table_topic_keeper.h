@@ -28,7 +28,9 @@ class TableTopicKeeper final : public TableTopics {
 
   Result<Facts> declare(const TableTopic& table) override;
   Result<std::map<std::string, std::string>> identities() override;
+  bool is_shared(const TableTopic& table) override;
   Result<std::string> ends(const TableTopic& table) override;
+  Result<std::optional<Contents>> contents(const Removal& removal) override;
   Result<std::optional<int64_t>> remove_keys(const Removal& removal) override;
 
  private:

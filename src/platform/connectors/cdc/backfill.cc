@@ -1,5 +1,7 @@
 #include "platform/connectors/cdc/backfill.h"
 
+#include <fmt/ranges.h>
+
 #include <nlohmann/json.hpp>
 
 #include "base/strings/json_string.h"
@@ -71,6 +73,7 @@ KnownTables KnownTables::load(const connect::SourceContext& context, const std::
     if (stored->contains("complete")) known.complete = names_in(*stored, "complete");
     known.missed = names_in(*stored, "missed");
     known.stale = names_in(*stored, "stale");
+    known.cleared = names_in(*stored, "cleared");
     known.topic_ends = texts_in(*stored, "topic_ends");
     known.topic_ids = texts_in(*stored, "topic_ids");
     known.gaps = std::min(serde::integer_member(*stored, "gaps").value_or(0), INT64_MAX / 2);
@@ -83,6 +86,7 @@ connect::SourceOffset KnownTables::to_offset() const {
   if (complete) offset["complete"] = serde::dump_json(*complete);
   if (!missed.empty()) offset["missed"] = serde::dump_json(missed);
   if (!stale.empty()) offset["stale"] = serde::dump_json(stale);
+  if (!cleared.empty()) offset["cleared"] = serde::dump_json(cleared);
   if (gaps != 0) offset["gaps"] = gaps;
   if (!topic_ends.empty()) offset["topic_ends"] = serde::dump_json(topic_ends);
   if (!topic_ids.empty()) offset["topic_ids"] = serde::dump_json(topic_ids);
@@ -156,10 +160,51 @@ Result<database::Connection*> Backfill::reader() {
   return reader_.get();
 }
 
+Result<std::optional<bool>> Backfill::must_empty_copies(const TableName& table, bool is_first) {
+  using enum Survey::EarlierRows;
+  if (known_.cleared.contains(table.text())) return std::optional(false);
+  TRY_ASSIGN(const Survey::EarlierRows rows, survey_.earlier_rows(table));
+  if (rows == lasting || (rows == unknown && !is_first)) return std::optional<bool>();
+  return std::optional(rows == removable);
+}
+
+Status Backfill::stop_before_repeats(std::span<const std::string> tables) {
+  KnownTables stored = KnownTables::load(context_, recorder_.prefix());
+  for (const std::string& table : tables) {
+    stored.cleared.insert(table);
+    stored.missed.insert(table);
+    if (stored.complete) stored.complete->erase(table);
+  }
+  TRY(context_.store({{stored.to_offset()}}));
+  return Error(ErrorCode::invalid_config,
+               fmt::format("a snapshot would repeat rows of {}, which has no key, and the transforms or "
+                           "skipped.operations allow no truncation before it. When the sinks have caught up, "
+                           "delete these rows from the copies, and run `millrace connect restart {}`",
+                           fmt::join(tables, ", "), context_.connector()));
+}
+
+Status Backfill::forget_cleared(const TableName& table) {
+  if (known_.cleared.erase(table.text()) == 0) return {};
+  known_.has_changed = true;
+  KnownTables stored = KnownTables::load(context_, recorder_.prefix());
+  stored.cleared.erase(table.text());
+  return context_.store({{stored.to_offset()}});
+}
+
+bool Backfill::is_in_snapshot(const Table& table) const {
+  if (known_.cleared.contains(table.name) && known_.missed.contains(table.name)) return true;
+  return overlap_ && !blocking_ && overlap_->is_exact && overlap_->table == table.name &&
+         log_.reader_sees_change();
+}
+
 void Backfill::follow(const Table& table, const Change* change, bool is_recorded) {
   if (chunk_) chunk_->follow(table, change, is_recorded);
-  if (overlapping_ && !blocking_ && is_recorded && table.shape.name.text() == overlapping_->text())
-    has_overlapped_ = true;
+  if (overlap_) {
+    overlap_->has_changed |= !blocking_ && is_recorded && table.name == overlap_->table;
+  } else if (is_recorded && !queue_.empty() && queue_.front().empties_copies == false &&
+             queue_.front().name.text() == table.name) {
+    queue_.front().empties_copies.reset();  // the topic has its first record now
+  }
   if (!table.is_signal_table || !obeys_table_ || recorder_.is_replaying() || change == nullptr ||
       change->operation != Change::Operation::insert)
     return;
@@ -341,6 +386,9 @@ Status Backfill::look_for_new_tables() {
   known_.has_changed = known_.has_changed || complete != known_.complete || missed != known_.missed;
   known_.complete = std::move(complete);
   known_.missed = std::move(missed);
+  if (std::erase_if(known_.cleared, [&](const std::string& name) { return !known_.missed.contains(name); }) >
+      0)
+    known_.has_changed = true;
   if (candidates_.empty()) {
     reads_all_again_ = false;
     return {};
@@ -352,11 +400,11 @@ Status Backfill::look_for_new_tables() {
 Status Backfill::begin_batch() {
   if (std::exchange(wants_topic_ends_, false) && !queue_.empty()) {
     TableRead& first = queue_.front();
-    TRY_ASSIGN(std::string ends, survey_.topic_ends(first.name));
     if (survey_.is_keyless(first.name)) {
-      first.empties_copies = !ends.empty();
+      TRY_ASSIGN(first.empties_copies, must_empty_copies(first.name, false));
+      if (!first.empties_copies) return stop_before_repeats({{first.name.text()}});
     } else {
-      first.topic_ends = std::move(ends);
+      TRY_ASSIGN(first.topic_ends, survey_.topic_ends(first.name));
       first.has_lost_rows = false;
     }
   }
@@ -413,6 +461,11 @@ Status Backfill::read_chunk() {
   TRY_ASSIGN(database::Connection* const connection, reader());
   TRY_ASSIGN(const bool has_begun, log_.begin_after_emitted(*connection));
   if (!has_begun) return {};
+  bool is_exact = false;
+  if (read.empties_copies) {
+    if (recorder_.in_transaction()) return connection->commit();
+    TRY_ASSIGN(is_exact, log_.locate_reader(reader_, read.name));
+  }
   TRY_ASSIGN(const std::unique_ptr<TableScan> scan, log_.scan(*connection, read.name));
   if (!scan) {
     queue_.pop_front();
@@ -424,13 +477,17 @@ Status Backfill::read_chunk() {
   wants_topic_ends_ = !read.topic_ends && read.cursor.empty() && read.filter.empty() &&
                       survey_.can_find_stale_keys(read.name);
   if (survey_.is_keyless(read.name)) {
-    wants_topic_ends_ = !read.empties_copies && is_whole(read) && survey_.can_empty_copies(read.name);
+    wants_topic_ends_ = !read.empties_copies && is_whole(read);
     if (read.empties_copies) read.cursor.clear();
   }
   if (wants_topic_ends_) return connection->commit();
   if (read.blocks || scan->cursor.empty() || scan->table->shape.key.empty()) {
     // With transaction.boundary=connector, nothing could be committed until the snapshot ends.
     if (recorder_.in_transaction()) return connection->commit();
+    if (read.empties_copies && survey_.is_keyless(read.name)) {
+      TRY(forget_cleared(read.name));
+      overlap_ = {.table = read.name.text(), .is_exact = is_exact, .began_ms = context_.wall_ms()};
+    }
     std::vector<std::unique_ptr<database::Connection>> readers;
     readers.push_back(std::move(reader_));
     blocking_.emplace(log_, recorder_, std::move(readers), std::vector{read}, 0);
@@ -445,13 +502,10 @@ Status Backfill::continue_blocking() {
   ASSERT(!queue_.empty() && !chunk_ && blocking_);
   TRY(log_.keep_alive());
   TRY(blocking_->fill());
-  if (!overlapping_ && survey_.is_keyless(queue_.front().name) && is_whole(queue_.front())) {
-    overlapping_ = queue_.front().name;
-    TRY(mark_end());
-  }
+  if (overlap_ && !overlap_->is_exact && !std::exchange(overlap_->has_mark, true)) TRY(mark_end());
   if (blocking_->is_done()) {
     blocking_.reset();
-    end_reading();
+    if (!overlap_) end_reading();
   } else {
     queue_.front() = blocking_->current();
   }
@@ -459,16 +513,26 @@ Status Backfill::continue_blocking() {
 }
 
 Result<bool> Backfill::pass_overlap() {
-  if (!overlapping_) return true;
-  if (has_overlapped_)
+  // PostgreSQL shows a commit with synchronous_commit=off before it has flushed it, and a mark is the flushed end.
+  constexpr int64_t kFlushMs = 1'000;
+  if (!overlap_) return true;
+  if (overlap_->has_changed && !overlap_->is_exact)
     return Error(
         ErrorCode::invalid_config,
-        fmt::format("{0} has no key and was changed when its snapshot began, so its copies may get a row "
-                    "twice. Give it a key, or run `millrace connect stop {1}`, `millrace connect offsets {1} "
-                    "--reset --yes` and `millrace connect resume {1}` for an exact snapshot",
-                    overlapping_->text(), context_.connector()));
-  if (log_.has_reached_mark()) overlapping_.reset();
-  return !overlapping_;
+        fmt::format(
+            "{} has no key and was changed when its snapshot began, so its copies may have a row "
+            "twice. An exact snapshot needs InnoDB and, on MySQL, the privilege RELOAD. Provide these "
+            "or a key, or pause the table's writers, and run `millrace connect restart {}`",
+            overlap_->table, context_.connector()));
+  if (!overlap_->has_mark) {
+    if (std::abs(context_.wall_ms() - overlap_->began_ms) < kFlushMs) return false;
+    TRY(mark_end());
+    overlap_->has_mark = true;
+  }
+  if (!log_.has_reached_mark()) return false;
+  overlap_.reset();
+  if (queue_.front().empties_copies) end_reading();  // unless rewind() has asked for another snapshot
+  return true;
 }
 
 void Backfill::end_reading() {

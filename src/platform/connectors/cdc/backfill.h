@@ -20,6 +20,9 @@ struct KnownTables {
   std::set<std::string> missed{};
   /// The tables whose topics may have rows that no longer exist. See Events::lost_rows().
   std::set<std::string> stale{};
+  /// Tables without a key whose rows the user was told to delete from the copies. Until their snapshot begins, their
+  /// changes give no records.
+  std::set<std::string> cleared{};
   /// TableRead::topic_ends for the first snapshot, of the topics that were not empty.
   std::map<std::string, std::string> topic_ends{};
   /// For Survey::find_replaced_topics().
@@ -45,6 +48,18 @@ class Backfill {
   /// The snapshots of the table that are already queued will not end the warning of Events::lost_rows().
   void note_lost_rows(const TableName& table);
 
+  // For the snapshot of a whole table without a key, also the first one.
+
+  /// Whether it must begin with a truncation. Nothing if it would repeat rows. Needs an empty batch. `is_first`: the
+  /// connector has no earlier position.
+  Result<std::optional<bool>> must_empty_copies(const TableName& table, bool is_first);
+  /// Always fails, and tells the user to delete the rows from the copies. The next task then takes the snapshots.
+  Status stop_before_repeats(std::span<const std::string> tables);
+  /// If this snapshot is interrupted, the user has to delete its rows again.
+  Status forget_cleared(const TableName& table);
+  /// See Recorder::Listener::is_in_snapshot.
+  bool is_in_snapshot(const Table& table) const;
+
   /// See Recorder::Listener::on_change. Takes note of the rows of the signal table.
   void follow(const Table& table, const Change* change, bool is_recorded);
   /// Call it once for each batch, while that is empty.
@@ -66,6 +81,16 @@ class Backfill {
     std::string data;  ///< JSON
   };
 
+  /// The time between the beginning of a snapshot without a key and the moment when the stream has passed that. The table
+  /// stays first in the queue, so that a restart reads it again.
+  struct Overlap {
+    std::string table;
+    bool is_exact = false;  ///< ChangeLog::reader_sees_change() tells which changes the snapshot shows
+    int64_t began_ms = 0;
+    bool has_mark = false;
+    bool has_changed = false;
+  };
+
   /// ChangeLog::tables() may lack a table until the stream has reached the mark that this sets.
   Status mark_end();
   Status poll_signal_topic();
@@ -78,7 +103,7 @@ class Backfill {
   Status unless_filter_is_wrong(Status read);
   Status read_chunk();
   Status continue_blocking();
-  /// False until the stream has passed the moment at which `overlapping_` was read.
+  /// False until the stream has passed the moment at which the snapshot of `overlap_` began.
   Result<bool> pass_overlap();
   /// The first table of the queue has been read.
   void end_reading();
@@ -116,9 +141,7 @@ class Backfill {
   std::unique_ptr<Chunk> chunk_;
   std::unique_ptr<Chunk> emitted_;  // owns values of the latest batch
   std::optional<Snapshot> blocking_;
-  /// A table without a key whose snapshot may already show the changes before the mark, and whether one has come.
-  std::optional<TableName> overlapping_;
-  bool has_overlapped_ = false;
+  std::optional<Overlap> overlap_;
   int64_t estimated_rows_ = 0;  // of the first table of the queue
 };
 

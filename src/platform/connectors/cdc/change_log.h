@@ -88,6 +88,15 @@ class ChangeLog {
   /// The same for the task that has stored this offset.
   virtual bool is_past_mark(const serde::Json& offset) const = 0;
 
+  // The rows of a table without a key cannot be reconciled. So the stream omits the changes that its snapshot shows.
+
+  /// Call it right after begin_after_emitted(). It may give `reader` a later transaction. True if reader_sees_change()
+  /// is then exact for `table`.
+  virtual Result<bool> locate_reader(const std::unique_ptr<database::Connection>& reader,
+                                     const TableName& table) = 0;
+  /// Whether that transaction of the reader sees the change that read() is emitting.
+  virtual bool reader_sees_change() const = 0;
+
   struct Backlog {
     /// The age of the latest change that was read; 0 if the log has been read to its end.
     std::optional<int64_t> delay_ms{};

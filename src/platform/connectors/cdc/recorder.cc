@@ -234,8 +234,9 @@ Status Recorder::change(const Change& change, const Source& where, size_t bytes)
                                                                   : "d";
   const bool has_both = !change.before.empty() && !change.after.empty();
   const bool moves = has_both && !same_at(table.key_columns, change.before, change.after);
-  const bool is_skipped = skips(operation[0]) || (skips_unchanged_ && has_both && !moves &&
-                                                  same_at(table.value_columns, change.before, change.after));
+  const bool is_skipped =
+      skips(operation[0]) || is_in_snapshot(table) ||
+      (skips_unchanged_ && has_both && !moves && same_at(table.value_columns, change.before, change.after));
   listener.on_change(table, &change, !is_skipped && !(moves && skips('c')));
   if (is_skipped) return {};
 
@@ -259,8 +260,11 @@ Status Recorder::change(const Change& change, const Source& where, size_t bytes)
 }
 
 Status Recorder::truncate(const Table& table, const Source& source) {
-  listener.on_change(table, nullptr, !skips('t'));
-  if (skips('t')) return {};
+  const bool is_skipped = skips('t') || is_in_snapshot(table);
+  listener.on_change(table, nullptr, !is_skipped);
+  if (is_skipped) return {};
+  if (table.key_schema == nullptr && !replaying_ && listener.on_keyless_truncation)
+    TRY(listener.on_keyless_truncation(table.shape.name));
   add(table, "t", {}, {}, {}, source_value(source), count_event(table.name, source), headers_);
   if (table.key_schema == nullptr || replaying_) return {};
   connect::Record event = batch_->records.back();

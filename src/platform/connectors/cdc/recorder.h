@@ -11,6 +11,10 @@ class Recorder final : public Events {
   struct Listener {
     /// Also for a change that gives no record; `is_recorded` is false then. Null is a truncation.
     std::function<void(const Table&, const Change*, bool is_recorded)> on_change;
+    /// For a table without a key: whether a snapshot has, or will have, the effect of the current change. May be empty.
+    std::function<bool(const Table&)> is_in_snapshot;
+    /// Before the record of such a table's truncation. May be empty.
+    std::function<Status(const TableName&)> on_keyless_truncation;
     std::function<void(const TableName&)> on_created;
     std::function<Status(const TableName&)> on_missed;
     std::function<Status(const TableName&)> on_joined;
@@ -94,6 +98,9 @@ class Recorder final : public Events {
            TableRules rules);
   void make_schemas();
   static Status check_required(const Table& table, Row row);
+  bool is_in_snapshot(const Table& table) const {
+    return table.key_schema == nullptr && listener.is_in_snapshot && listener.is_in_snapshot(table);
+  }
   Value key_of(const Table& table, Row row);
   Value image_of(const Table& table, Row row, std::span<const size_t> unavailable = {});
   void add_boundary(std::string_view status, std::string_view id, Value count, Value tables, int64_t unix_ms);

@@ -83,8 +83,25 @@ bool Survey::hides_keys(const TableName& table) const {
   return found != facts_.end() && found->second.hides_keys;
 }
 
-bool Survey::can_empty_copies(const TableName& table) const {
-  return is_keyless(table) && facts_.at(table.text()).keeps_topic && !recorder_.skips('t');
+Status Survey::check_truncation(const TableName& table) const {
+  if (!is_keyless(table) || !context_.table_topics()->is_shared(topic_of(table))) return {};
+  return Error(ErrorCode::invalid_config,
+               fmt::format("{} was truncated, but it has no key and shares its topic with other tables, so a "
+                           "copy would lose their rows, too. Delete its rows from the copies, and add t to "
+                           "skipped.operations until the task has passed the truncation",
+                           table.text()));
+}
+
+Result<Survey::EarlierRows> Survey::earlier_rows(const TableName& table) {
+  const connect::TableTopic topic = topic_of(table);
+  TRY_ASSIGN(const std::optional<connect::TableTopics::Contents> contents,
+             context_.table_topics()->contents({.table = topic,
+                                                .headers = recorder_.headers(),
+                                                .keep_alive = [this] { return log_.keep_alive(); }}));
+  if (!contents) return EarlierRows::unknown;
+  if (!contents->has_own) return EarlierRows::none;
+  const bool can_truncate = facts_.at(table.text()).takes_truncation && !recorder_.skips('t');
+  return can_truncate && !contents->has_others ? EarlierRows::removable : EarlierRows::lasting;
 }
 
 Result<std::string> Survey::topic_ends(const TableName& table) {

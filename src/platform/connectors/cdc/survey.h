@@ -35,9 +35,19 @@ class Survey {
   bool hides_keys(const TableName& table) const;
   /// Whether the table's records are rows without a key, so that a copy keeps a row that is sent twice.
   bool is_keyless(const TableName& table) const { return keyless_.contains(table.text()); }
-  /// Whether a snapshot of such a table can begin with a truncation, which removes its earlier rows from the copies.
-  bool can_empty_copies(const TableName& table) const;
-  // These three need an empty batch.
+  /// Error: invalid_config, if copies would apply the truncation of such a table to the rows of other tables.
+  Status check_truncation(const TableName& table) const;
+
+  /// What the copies of a table without a key have before its snapshot.
+  enum class EarlierRows : uint8_t {
+    none,
+    removable,  ///< by a truncation, with which the snapshot begins
+    lasting,    ///< a truncation cannot be written, or would remove other rows, too
+    unknown,    ///< the rows choose their topics
+  };
+
+  // These four need an empty batch.
+  Result<EarlierRows> earlier_rows(const TableName& table);
   Result<std::string> topic_ends(const TableName& table);
   /// Deletes the keys without a record since `ends`. The result is that of TableTopics::remove_keys().
   Result<std::optional<int64_t>> remove_stale_keys(const TableName& table, const std::string& ends);

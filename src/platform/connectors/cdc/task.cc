@@ -83,6 +83,8 @@ class CaptureTask final : public connect::SourceTask {
     recorder_->listener = {
         .on_change = [this](const Table& table, const Change* change,
                             bool is_recorded) { backfill_->follow(table, change, is_recorded); },
+        .is_in_snapshot = [this](const Table& table) { return backfill_->is_in_snapshot(table); },
+        .on_keyless_truncation = [this](const TableName& table) { return survey_->check_truncation(table); },
         .on_created = [this](const TableName& table) { note_complete(table); },
         .on_missed = [this](const TableName& table) { return note_missed(table); },
         .on_joined =
@@ -233,7 +235,10 @@ class CaptureTask final : public connect::SourceTask {
       if (stored) TRY(reader->begin());
     }
     if (!stored) {
-      known_ = {.partition = known_.partition, .complete = std::set<std::string>(), .stale = known_.stale};
+      known_ = {.partition = known_.partition,
+                .complete = std::set<std::string>(),
+                .stale = known_.stale,
+                .cleared = known_.cleared};
       (void)survey_->take_expired();  // this snapshot fills their topics
       for (const TableName& table : captured) {
         if (mode_ == "initial_only" || !can_mend(table)) continue;
@@ -258,6 +263,7 @@ class CaptureTask final : public connect::SourceTask {
   /// For a first snapshot that was interrupted. Fails if it cannot continue; the next task then finds no position.
   Status abandon_if_keyless(std::span<const TableName> captured) {
     std::vector<std::string> unread, repeated;
+    std::vector<TableName> keyless;
     KnownTables stored = KnownTables::load(context_, recorder_->prefix());
     for (const TableName& table : captured) {
       const bool is_complete = known_.complete && known_.complete->contains(table.text());
@@ -267,19 +273,19 @@ class CaptureTask final : public connect::SourceTask {
         continue;
       }
       if (!is_complete) unread.push_back(table.text());
-      if (!survey_->can_empty_copies(table)) repeated.push_back(table.text());
+      keyless.push_back(table);
     }
     if (unread.empty()) return {};
+    for (const TableName& table : keyless) {
+      TRY_ASSIGN(const std::optional<bool> empties, backfill_->must_empty_copies(table, false));
+      if (!empties) repeated.push_back(table.text());
+    }
     TRY(context_.store({{stored.to_offset()}}));
     TRY(context_.store({{{partition_, ""}}}));
     if (repeated.empty())
       return connect::unavailable(
           fmt::format("the snapshot begins again, because {} has no key", unread.front()));
-    return Error(
-        ErrorCode::invalid_config,
-        fmt::format("the snapshot was interrupted, and would repeat rows of {}, which has no key. Delete "
-                    "these rows from the topics and the copies, and run `millrace connect restart {}`",
-                    fmt::join(repeated, ", "), context_.connector()));
+    return backfill_->stop_before_repeats(repeated);
   }
 
   Status refill_replaced_topics(bool is_start) {
@@ -311,15 +317,15 @@ class CaptureTask final : public connect::SourceTask {
     TRY(recorder_->rules().check_topics(tables));
     recorder_->rules().sort(tables);
     std::vector<TableRead> unread;
+    std::vector<std::string> repeated;
     for (const TableName& table : tables) {
       const std::string name = table.text();
       if (!scope_.includes(table)) note_complete(table);
       if (known_.complete->contains(name)) continue;
       unread.push_back({.name = table, .filter = scope_.statement(table)});
       if (survey_->is_keyless(table)) {
-        TRY_ASSIGN(const std::string ends,
-                   survey_->can_empty_copies(table) ? survey_->topic_ends(table) : std::string());
-        unread.back().empties_copies = !ends.empty();
+        TRY_ASSIGN(unread.back().empties_copies, backfill_->must_empty_copies(table, true));
+        if (!unread.back().empties_copies) repeated.push_back(name);
         continue;
       }
       if (!interrupted || interrupted->name.text() != name || !unread.back().filter.empty()) continue;
@@ -327,6 +333,8 @@ class CaptureTask final : public connect::SourceTask {
       unread.back().filter.clear();
       std::rotate(unread.begin(), unread.end() - 1, unread.end());
     }
+    if (!repeated.empty()) TRY(backfill_->stop_before_repeats(repeated));
+    for (const TableRead& read : unread) TRY(backfill_->forget_cleared(read.name));
     std::ranges::stable_partition(unread,
                                   [](const TableRead& read) { return read.empties_copies.has_value(); });
     if (!unread.empty())

@@ -207,6 +207,19 @@ class BinlogChangeLog final : public ChangeLog {
     return !(Position{serde::text_member(offset, "file"), offset_number(offset, "pos")} < mark_);
   }
 
+  Result<bool> locate_reader(const std::unique_ptr<database::Connection>& reader,
+                             const TableName& table) override {
+    TRY_ASSIGN(const std::string has_versions,
+               server_->value(fmt::format("SELECT engine = 'InnoDB' FROM information_schema.tables WHERE "
+                                          "table_schema = _utf8mb4 {} AND table_name = _utf8mb4 {}",
+                                          hex_literal(table.catalog), hex_literal(table.name))));
+    if (has_versions != "1") return false;
+    TRY_ASSIGN(SnapshotStart start, start_snapshot(*server_, {&reader, 1}, lock_wait_ms_));
+    reader_position_ = std::move(start.position);
+    return start.is_exact;
+  }
+  bool reader_sees_change() const override { return position_ < reader_position_; }
+
   Result<Backlog> backlog() override {
     TRY_ASSIGN(const std::vector<Position> ends, server_->files());
     uint64_t unread = 0;
@@ -436,6 +449,7 @@ class BinlogChangeLog final : public ChangeLog {
   const int64_t table_wait_seconds_;
   const bool fails_at_cascades_;
   std::optional<int64_t> lock_wait_ms_;
+  Position reader_position_;  // of locate_reader()
 
   // Where a restart would begin. `position_` is in the log of this server, and never inside a transaction.
   Position position_;

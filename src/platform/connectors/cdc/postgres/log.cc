@@ -171,6 +171,12 @@ class WriteAheadLog final : public ChangeLog {
   }
   bool has_reached_mark() const override { return stream_->has_reached(mark_); }
 
+  Result<bool> locate_reader(const std::unique_ptr<database::Connection>& reader, const TableName&) override {
+    TRY_ASSIGN(reader_sees_, Visibility::of(*reader));
+    return true;
+  }
+  bool reader_sees_change() const override { return reader_sees_.sees(stream_->position().xid); }
+
   std::string caveat() const override {
     if (obstacles_.size() < 2) return obstacles_.empty() ? "" : obstacles_.front();
     return fmt::format("{} (the log has {} more)", obstacles_.front(), obstacles_.size() - 1);
@@ -294,6 +300,7 @@ class WriteAheadLog final : public ChangeLog {
   std::vector<std::string> obstacles_;
   uint32_t start_xid_ = 0;
   Lsn mark_ = 0;
+  Visibility reader_sees_;
   Lsn earlier_end_ = UINT64_MAX;
 };
 
