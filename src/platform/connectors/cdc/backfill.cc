@@ -76,6 +76,7 @@ KnownTables KnownTables::load(const connect::SourceContext& context, const std::
     known.cleared = names_in(*stored, "cleared");
     known.topic_ends = texts_in(*stored, "topic_ends");
     known.topic_ids = texts_in(*stored, "topic_ids");
+    known.treatments = texts_in(*stored, "treatments");
     known.gaps = std::min(serde::integer_member(*stored, "gaps").value_or(0), INT64_MAX / 2);
   }
   return known;
@@ -90,6 +91,7 @@ connect::SourceOffset KnownTables::to_offset() const {
   if (gaps != 0) offset["gaps"] = gaps;
   if (!topic_ends.empty()) offset["topic_ends"] = serde::dump_json(topic_ends);
   if (!topic_ids.empty()) offset["topic_ids"] = serde::dump_json(topic_ids);
+  if (!treatments.empty()) offset["treatments"] = serde::dump_json(treatments);
   return {partition, serde::dump_json(offset)};
 }
 

@@ -27,6 +27,8 @@ struct KnownTables {
   std::map<std::string, std::string> topic_ends{};
   /// For Survey::find_replaced_topics().
   std::map<std::string, std::string> topic_ids{};
+  /// Survey::treatments() for the records in the topics.
+  std::map<std::string, std::string> treatments{};
   /// How often a table was missed. A key that was stored with a lower count may lie after a gap.
   int64_t gaps = 0;
   bool has_changed = false;

@@ -96,6 +96,15 @@ std::vector<NamePatterns> ColumnRules::masked_columns() const {
   return lists;
 }
 
+std::string ColumnRules::mask_identity(const std::string& column) const {
+  for (const auto& [columns, mask] : masks_) {
+    if (columns.matches(column))
+      return fmt::format("{} {} {} {}", std::to_underlying(mask.kind), mask.length,
+                         mask.algorithm != nullptr ? EVP_MD_get_type(mask.algorithm) : 0, mask.salt);
+  }
+  return "";
+}
+
 Result<std::optional<ColumnMask>> ColumnRules::apply(const TableName& table, ColumnShape& column,
                                                      const TypeModes& types) const {
   const std::string name = table.text() + "." + column.name;
@@ -134,6 +143,10 @@ Result<std::optional<ColumnMask>> ColumnRules::apply(const TableName& table, Col
     parameters.emplace_back(stem + "name", column.name);
   }
   if (parameters.size() > own_count) {
+    if (mask) {  // the default and the labels of an enum are values of the column, too
+      schema.default_value.reset();
+      std::erase_if(parameters, [](const auto& parameter) { return parameter.first == "allowed"; });
+    }
     connect::set_parameters(schema, parameters);
     column.schema = types.field(types.schemas().add(std::move(schema)), column.schema->nullable());
   }

@@ -29,6 +29,8 @@ class ColumnRules {
   /// should be masked and is no text.
   Result<std::optional<ColumnMask>> apply(const TableName& table, ColumnShape& column,
                                           const TypeModes& types) const;
+  /// Differs for masks that give different values. Empty if the column, which has its table's name, has none.
+  std::string mask_identity(const std::string& column) const;
   /// The list of each mask.
   std::vector<NamePatterns> masked_columns() const;
 

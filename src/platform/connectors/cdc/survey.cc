@@ -5,9 +5,11 @@ namespace millrace::connectors::cdc {
 Result<std::vector<TableName>> Survey::start() {
   TRY_ASSIGN(const std::vector<TableOutline> outlines, log_.outlines([](const TableName&) { return true; }));
   TRY(guard_.start(outlines));
+  treatments_[""] = recorder_.rules().treating_settings();
   std::vector<TableName> names;
   for (const TableOutline& outline : outlines) {
     names.push_back(outline.name);
+    note_treatment(outline.name, outline.columns);
     std::vector<std::string> key;
     const std::optional<NamePatterns> own_key = recorder_.rules().own_key(outline.name);
     for (const ColumnName& column : outline.columns) {
@@ -20,12 +22,28 @@ Result<std::vector<TableName>> Survey::start() {
 
 Status Survey::note(const Table& table) {
   TRY(guard_.note(table.shape));
+  note_treatment(table.shape.name, table.shape.all_columns);
   const auto names_of = [&](const std::vector<size_t>& columns) {
     std::vector<std::string> names;
     for (const size_t i : columns) names.push_back(table.shape.columns[i].name);
     return names;
   };
   return declare(table.shape.name, names_of(table.key_columns), names_of(table.shape.key));
+}
+
+void Survey::note_treatment(const TableName& table, std::span<const ColumnName> columns) {
+  treatments_.erase(table.text());
+  if (std::string treatment = recorder_.rules().treatment(table, columns); !treatment.empty())
+    treatments_[table.text()] = std::move(treatment);
+}
+
+bool Survey::is_treated_differently(const TableName& table,
+                                    const std::map<std::string, std::string>& earlier) const {
+  const auto differs = [&](const std::string& name) {
+    return (earlier.contains(name) ? earlier.at(name) : "") !=
+           (treatments_.contains(name) ? treatments_.at(name) : "");
+  };
+  return !earlier.empty() && differs("") && differs(table.text());
 }
 
 connect::TableTopic Survey::topic_of(const TableName& table) const {

@@ -24,6 +24,12 @@ class Survey {
   /// The tables whose topics had lost records to retention, since the last call.
   std::vector<TableName> take_expired() { return std::exchange(expired_, {}); }
 
+  /// TableRules::treatment() of each table that has one, and TableRules::treating_settings() under the empty name.
+  const std::map<std::string, std::string>& treatments() const { return treatments_; }
+  /// Whether the settings have changed since `earlier`, so that the table's records have other fields, masks or keys.
+  bool is_treated_differently(const TableName& table,
+                              const std::map<std::string, std::string>& earlier) const;
+
   /// The tables whose topics are not those of `known` any more, because they were deleted, or a transform has changed.
   /// Updates `known`, which has an identity for each table whose topic has existed.
   Result<std::vector<TableName>> find_replaced_topics(std::map<std::string, std::string>& known,
@@ -56,6 +62,7 @@ class Survey {
 
  private:
   connect::TableTopic topic_of(const TableName& table) const;
+  void note_treatment(const TableName& table, std::span<const ColumnName> columns);
   Status declare(const TableName& table, std::span<const std::string> own_key,
                  std::span<const std::string> key);
   Result<std::optional<int64_t>> remove_keys(const TableName& table, std::optional<std::string> kept_from,
@@ -68,6 +75,7 @@ class Survey {
   std::map<std::string, connect::TableTopics::Facts> facts_;  // by table
   std::map<std::string, TableName> names_;
   std::set<std::string> keyless_;
+  std::map<std::string, std::string> treatments_;
   std::vector<TableName> expired_;
 };
 

@@ -54,6 +54,11 @@ Result<TableRules> TableRules::read(const service::Options& options, const Produ
     add_entries(kKey, names, tables);
     rules.own_keys_.emplace_back(std::move(tables), std::move(names));
   }
+  std::string treating = own_keys;
+  for (const auto& [key, value] : options.settings().values()) {
+    if (key.starts_with("column.")) treating += fmt::format("\n{}={}", key, value);
+  }
+  rules.treating_settings_ = fmt::format("{:08x}", crc32c(as_bytes(treating)));
   return rules;
 }
 
@@ -88,6 +93,20 @@ bool TableRules::admits_column(const std::string& table, std::string_view column
   const auto retired = retired_.find(table);
   return columns_.admits(fmt::format("{}.{}", table, column)) &&
          (retired == retired_.end() || !retired->second.contains(std::string(column)));
+}
+
+std::string TableRules::treatment(const TableName& table, std::span<const ColumnName> columns) const {
+  if (!has_column_settings()) return "";
+  const std::optional<NamePatterns> key = own_key(table);
+  std::string text;
+  for (const ColumnName& column : columns) {
+    const std::string name = fmt::format("{}.{}", table.text(), column.name);
+    std::string done = columns_.admits(name) ? column_rules_.mask_identity(name) : "excluded";
+    if (const std::optional<size_t> rank = key ? key->find(column.name) : std::nullopt)
+      done += fmt::format(" key {}", *rank);
+    if (!done.empty()) text += fmt::format("{} {}\n", column.name, done);
+  }
+  return text.empty() ? "" : fmt::format("{:08x}", crc32c(as_bytes(text)));
 }
 
 bool TableRules::hides(const TableName& table, std::string_view column) const {

@@ -52,6 +52,11 @@ class TableRules {
   /// Nothing if message.key.columns does not name the table.
   std::optional<NamePatterns> own_key(const TableName& table) const;
 
+  /// A checksum of what the settings do to these columns; empty if they do nothing.
+  std::string treatment(const TableName& table, std::span<const ColumnName> columns) const;
+  /// Changes whenever the result of treatment() can.
+  const std::string& treating_settings() const { return treating_settings_; }
+
   // For ColumnGuard.
 
   bool has_column_settings() const { return !column_entries_.empty(); }
@@ -93,6 +98,7 @@ class TableRules {
   ColumnRules column_rules_;
   std::vector<NamePatterns> hiding_;
   std::string hiding_settings_;
+  std::string treating_settings_;
   std::vector<ColumnEntry> column_entries_;
   std::map<std::string, std::set<std::string>> retired_;   // by table
   mutable std::map<std::string, TableName> topic_owners_;  // for claim_topic()

@@ -214,8 +214,11 @@ class CaptureTask final : public connect::SourceTask {
     TRY_ASSIGN(const std::vector<TableName> captured, survey_->start());
     if (!stored) TRY(recorder_->rules().check_topics(captured));
     TRY(format_.confirm(context_, product_, recorder_->rules(), captured));
+    if (stored && !is_in_first_snapshot(offset)) backfill_->load(offset);
+    for (const TableName& table : captured) {
+      if (stored && survey_->is_treated_differently(table, known_.treatments)) TRY(recorder_->joined(table));
+    }
     if (stored && !is_in_first_snapshot(offset)) {
-      backfill_->load(offset);
       load_truncations(offset);
       TRY(refill_replaced_topics(true));
       for (const TableName& table : captured) {
@@ -392,6 +395,10 @@ class CaptureTask final : public connect::SourceTask {
     if (std::string text = serde::dump_json(offset); text != offset_) {
       offset_ = std::move(text);
       batch.offsets.push_back({partition_, offset_});
+    }
+    if (known_.treatments != survey_->treatments()) {
+      known_.treatments = survey_->treatments();
+      known_.has_changed = true;
     }
     if (std::exchange(known_.has_changed, false)) batch.offsets.push_back(known_.to_offset());
   }

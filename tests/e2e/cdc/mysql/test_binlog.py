@@ -137,6 +137,7 @@ def test_restarts_inside_a_large_transaction_leave_no_gap_and_no_repeat(capture)
     count = 30_000
     capture.run("CREATE TABLE t (id int PRIMARY KEY, v text, a longtext, b longtext)")
     settings = {"exactly.once.support": "required", "provide.transaction.metadata": "true"}
+    settings["snapshot.new.tables"] = "off"  # another truncation would have the table read again
     is_mariadb = capture.server.product == "mariadb"
     capture.start(settings | {"include.query": "true"})
     row = "REPEAT('x', 200), REPEAT('a', IF(i = 12345, 2e6, 0)), REPEAT('b', IF(i = 29999, 2e6, 0))"
