@@ -67,6 +67,7 @@ Result<std::vector<std::string>> Catalog::row(const std::string& sql, size_t wid
 }
 
 Result<std::map<Oid, CatalogTable>> Catalog::tables() {
+  constexpr Oid kFirstUserOid = 16'384;
   const bool has_filters = major_version_ >= 15;
   const std::string schemas =
       has_filters ? "SELECT oid, pnnspid FROM pg_publication_namespace WHERE pnpubid = " + publication_
@@ -75,16 +76,26 @@ Result<std::map<Oid, CatalogTable>> Catalog::tables() {
   TRY_ASSIGN(
       const Rows rows,
       session_->query(fmt::format(R"(
-      WITH enums AS MATERIALIZED (SELECT t.oid, string_agg(hashtext(enumlabel) || '.', '' ORDER BY e.oid) AS labels
-        FROM pg_type t JOIN pg_enum e ON enumtypid = coalesce(nullif(typbasetype, 0), nullif(typelem, 0), t.oid) GROUP BY 1),
-      versions AS MATERIALIZED (SELECT attrelid AS oid, string_agg(concat(hashtext(attname), ':', attnum, ':', a.xmin, ':',
-          attnum = ANY (key), ':', atthasmissing OR atthasdef OR attnotnull, ':', labels), ',') AS columns
-        FROM pg_attribute a LEFT JOIN enums ON enums.oid = atttypid
-          LEFT JOIN (SELECT DISTINCT ON (indrelid) indrelid, (indkey::int2[])[:indnkeyatts - 1] AS key FROM pg_index
-            WHERE indisprimary OR indisreplident ORDER BY indrelid, indisreplident DESC) keys ON indrelid = attrelid
+      WITH RECURSIVE published AS MATERIALIZED (SELECT attrelid, attname, attnum, atttypid, xmin AS altered,
+          atthasmissing OR atthasdef OR attnotnull AS is_filled FROM pg_attribute
         WHERE attnum > 0 AND NOT attisdropped AND attrelid IN (SELECT oid FROM pg_class WHERE relkind IN ('r', 'p') AND
           (relispartition OR relkind = 'p' OR oid IN (SELECT prrelid FROM pg_publication_rel WHERE prpubid = {1})
-            OR relnamespace IN (SELECT pnnspid FROM ({2}) s) OR {1} IN (SELECT oid FROM pg_publication WHERE puballtables)))
+            OR relnamespace IN (SELECT pnnspid FROM ({2}) s) OR {1} IN (SELECT oid FROM pg_publication WHERE puballtables)))),
+      parts(whole, part) AS (SELECT atttypid, atttypid FROM published WHERE atttypid >= {3}
+        UNION SELECT whole, id FROM parts JOIN pg_type t ON t.oid = part,
+          LATERAL (SELECT typbasetype UNION ALL SELECT typelem
+            UNION ALL SELECT atttypid FROM pg_attribute WHERE attrelid = typrelid
+            UNION ALL SELECT rngsubtype FROM pg_range WHERE part IN ({4})) inner_types(id) WHERE id >= {3}),
+      enums AS MATERIALIZED (SELECT whole, string_agg(hashtext(enumlabel) || '.', '' ORDER BY e.oid) AS labels
+        FROM parts JOIN pg_enum e ON enumtypid = part GROUP BY 1),
+      composites AS MATERIALIZED (SELECT whole,
+          hashtext(string_agg(concat(part, attisdropped), '' ORDER BY part, attnum)) AS attributes
+        FROM parts JOIN pg_type t ON t.oid = part JOIN pg_attribute ON attrelid = typrelid AND attnum > 0 GROUP BY 1),
+      versions AS MATERIALIZED (SELECT attrelid AS oid, string_agg(concat(hashtext(attname), ':', attnum, ':', altered, ':',
+          attnum = ANY (key), ':', is_filled, ':', labels, ':', attributes), ',') AS columns
+        FROM published LEFT JOIN enums ON enums.whole = atttypid LEFT JOIN composites ON composites.whole = atttypid
+          LEFT JOIN (SELECT DISTINCT ON (indrelid) indrelid, (indkey::int2[])[:indnkeyatts - 1] AS key FROM pg_index
+            WHERE indisprimary OR indisreplident ORDER BY indrelid, indisreplident DESC) keys ON indrelid = attrelid
         GROUP BY 1)
       SELECT c.oid, nspname, relname, inhparent, relkind = 'p', relpersistence = 'p', relreplident,
         (SELECT i.relname FROM pg_index JOIN pg_class i ON i.oid = indexrelid WHERE indrelid = c.oid AND indisreplident),
@@ -105,7 +116,8 @@ Result<std::map<Oid, CatalogTable>> Catalog::tables() {
         AND relname <> 'spatial_ref_sys')",
                                   has_filters ? "prqual IS NOT NULL AND s.oid IS NULL, prattrs IS NOT NULL"
                                               : "false, false",
-                                  publication_, schemas),
+                                  publication_, schemas, kFirstUserOid,
+                                  major_version_ >= 14 ? "rngtypid, rngmultitypid" : "rngtypid"),
                       22));
   std::map<Oid, CatalogTable> listed;
   for (const auto& r : rows) {

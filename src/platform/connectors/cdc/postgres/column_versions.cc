@@ -17,7 +17,8 @@ ColumnVersions ColumnVersions::parse(std::string_view text) {
     column.altered_xid = take_until(entry, ':');
     column.is_key = take_until(entry, ':') == "t";
     column.is_filled = take_until(entry, ':') == "t";
-    column.labels = entry;
+    column.labels = take_until(entry, ':');
+    column.attributes = entry;
   }
   return parsed;
 }
@@ -25,9 +26,9 @@ ColumnVersions ColumnVersions::parse(std::string_view text) {
 std::string ColumnVersions::text() const {
   std::string text;
   for (const auto& [name, column] : columns_)
-    text +=
-        fmt::format("{}{}:{}:{}:{}:{}:{}", text.empty() ? "" : ",", name, column.number, column.altered_xid,
-                    column.is_key ? 't' : 'f', column.is_filled ? 't' : 'f', column.labels);
+    text += fmt::format("{}{}:{}:{}:{}:{}:{}:{}", text.empty() ? "" : ",", name, column.number,
+                        column.altered_xid, column.is_key ? 't' : 'f', column.is_filled ? 't' : 'f',
+                        column.labels, column.attributes);
   return text;
 }
 
@@ -51,7 +52,10 @@ ColumnVersions::Change ColumnVersions::since(const ColumnVersions& earlier, bool
     const Column* before = found != earlier.columns_.end() ? &found->second : nullptr;
     const bool is_altered = before == nullptr || before->altered_xid != column.altered_xid;
     const bool is_replaced = before != nullptr && before->number != column.number;
-    const bool has_renamed_label = before != nullptr && !column.labels.starts_with(before->labels);
+    // A composite value is delivered as text, which has the attributes' places but not their names.
+    const bool has_other_text =
+        before != nullptr && (!column.labels.starts_with(before->labels) ||
+                              (!before->attributes.empty() && column.attributes != before->attributes));
     // A constant default needs no rewrite.
     if (column.is_filled && !earlier_numbers.contains(column.number)) {
       if (key.empty()) return Change::keys;
@@ -60,7 +64,7 @@ ColumnVersions::Change ColumnVersions::since(const ColumnVersions& earlier, bool
     // keep_dropped() has left no transaction with a name that had gone.
     const bool is_renamed =
         earlier_numbers.contains(column.number) && (before == nullptr || before->altered_xid.empty());
-    if (!(is_altered && is_rewritten) && !is_replaced && !has_renamed_label && !is_renamed) continue;
+    if (!(is_altered && is_rewritten) && !is_replaced && !has_other_text && !is_renamed) continue;
     if (column.is_key || key.empty()) return Change::keys;
     change = Change::values;
   }

@@ -39,7 +39,9 @@ class ColumnVersions {
     std::string altered_xid{};
     bool is_key = false;
     bool is_filled = false;  ///< if it is new, the existing rows can have a value in it
-    std::string labels{};    ///< the hashes of an enum's labels, in the order of their creation
+    std::string
+        labels{};  ///< the hashes of the labels of all enums in its type, in the order of their creation
+    std::string attributes{};  ///< a hash of the attributes of all composite types in its type
 
     bool operator==(const Column&) const = default;
   };

@@ -21,8 +21,7 @@ Lsn end_of_timeline(std::string_view history, int64_t timeline) {
 Error changes_are_gone(std::string_view why) {
   return Error(ErrorCode::offset_out_of_range,
                fmt::format("{}, so the changes after the stored offset cannot be read. Stop the connector "
-                           "and delete its offsets for a new snapshot, or set snapshot.mode=when_needed. "
-                           "A snapshot removes no rows, so empty the copies of the tables first",
+                           "and delete its offsets for a new snapshot, or set snapshot.mode=when_needed",
                            why));
 }
 
