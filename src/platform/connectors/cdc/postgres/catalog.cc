@@ -165,16 +165,16 @@ Result<std::vector<CatalogColumn>> Catalog::columns(Oid table) {
         coalesce({1}, attgenerated = '' OR {2}), (SELECT place FROM keyed WHERE indisprimary AND number = attnum),
         (SELECT min(place) FROM keyed WHERE indisreplident AND number = attnum),
         (SELECT indimmediate FROM keyed WHERE indisprimary AND number = attnum), attnum,
-        EXISTS (SELECT FROM keyed WHERE NOT indimmediate AND number = attnum)
+        EXISTS (SELECT FROM keyed WHERE NOT indimmediate AND number = attnum), attgenerated <> ''
       FROM pg_attribute LEFT JOIN pg_attrdef d ON adrelid = attrelid AND adnum = attnum
       WHERE attrelid = {0} AND attnum > 0 AND NOT attisdropped ORDER BY attnum)",
                                                           table, is_listed, is_published_stored),
-                                              12));
+                                              13));
   std::vector<CatalogColumn> described;
   for (const auto& r : rows)
     described.push_back({r[0], unsigned_of(r[1]), signed_of(r[2]), r[3] == "t", r[4], unsigned_of(r[5]),
                          r[6] == "t", signed_of(r[7]), signed_of(r[8]), r[9] == "f", signed_of(r[10]),
-                         r[11] == "t"});
+                         r[11] == "t", r[12] == "t"});
   return described;
 }
 

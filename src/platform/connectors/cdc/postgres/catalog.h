@@ -30,6 +30,7 @@ struct CatalogColumn {
   bool is_deferrable = false;  ///< it is in a deferrable primary key, which is no replica identity
   int number = 0;              ///< pg_attribute.attnum
   bool is_in_deferrable_key = false;  ///< in any unique constraint that is deferrable
+  bool is_generated = false;
 
   /// For ColumnName::id.
   uint64_t id_in(Oid table) const { return uint64_t{table} << 16 | static_cast<uint16_t>(number); }

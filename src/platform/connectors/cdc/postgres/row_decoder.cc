@@ -80,6 +80,8 @@ Status RowDecoder::prepare_scan(const TableName& name, Oid table) {
     column.is_streamed |= environment_.settings.reads_unpublished_columns;
     all_columns_.push_back({column.name, column.id_in(table)});
   }
+  const CatalogTable* listed = environment_.publication.find(table);
+  const bool has_column_list = listed != nullptr && listed->has_column_list;
   for (const CatalogColumn& column : described) {
     if (column.is_streamed ||
         (column.primary_rank == 0 && !environment_.events.captures_column(name, column.name)))
@@ -91,6 +93,13 @@ Status RowDecoder::prepare_scan(const TableName& name, Oid table) {
               "the key of {} has the column {}, which the server does not publish. Publish it, which needs "
               "PostgreSQL 18 for a generated column, or exclude the table",
               name.text(), column.name));
+    if (column.is_generated && !has_column_list)
+      return Error(
+          ErrorCode::invalid_config,
+          fmt::format("the records would lack the generated column {}.{}, because the server does not "
+                      "publish it. Add it to column.exclude.list. PostgreSQL 18 can publish a stored "
+                      "one, with the publication's option publish_generated_columns",
+                      name.text(), column.name));
     environment_.warn_once(fmt::format("column {}.{} is left out, because the server does not publish it",
                                        name.text(), column.name));
   }
