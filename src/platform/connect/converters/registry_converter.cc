@@ -12,6 +12,7 @@
 #include "platform/serde/avro/binary.h"
 #include "platform/serde/framing.h"
 #include "platform/serde/json/codec.h"
+#include "platform/serde/protobuf/exact_times.h"
 
 namespace millrace::connect::converters {
 namespace {
@@ -26,6 +27,7 @@ struct RegistrySettings {
   bool normalize = false;
   bool validate = false;
   bool truncates_times = false;
+  bool truncates_nanoseconds = false;
   bool has_default_nulls = false;  ///< the user has not chosen how Protobuf marks optional fields
   SchemaStyle schema{};
   JsonStyle json{};
@@ -198,6 +200,10 @@ class RegistryConverter final : public Converter {
       TRY_ASSIGN(reader.mapping,
                  Mapping::compile(*reader.model, *reader.schema, settings_.json.replace_null));
       if (!settings_.truncates_times) reader.mapping->reject_lost_microseconds();
+      if (settings_.format == serde::Format::protobuf && !settings_.truncates_nanoseconds)
+        serde::protobuf::reject_lost_nanoseconds(
+            *reader.decoder,
+            "To drop them, set ProtobufConverter's time.precision.mode=truncate_to_microseconds");
     }
     return reader;
   }
@@ -351,8 +357,10 @@ Result<std::unique_ptr<Converter>> make_registry_converter(serde::Format format,
     style.optional_for_nullables =
         has_chosen_label ? options.flag("optional.for.nullables") : settings.has_default_nulls;
     style.marks_null_collections = style.optional_for_nullables || style.wrapper_for_nullables;
-    style.keeps_microseconds = options.text("time.precision.mode") == "microseconds";
-    settings.truncates_times = options.text("time.precision.mode") == "truncate";
+    const std::string precision = options.text("time.precision.mode");
+    style.keeps_microseconds = precision.ends_with("microseconds");
+    settings.truncates_times = precision == "truncate";
+    settings.truncates_nanoseconds = precision.starts_with("truncate");
     style.struct_for_unions = options.flag("generate.struct.for.unions");
   } else {
     style.optional_for_nonrequired = options.flag("use.optional.for.nonrequired");

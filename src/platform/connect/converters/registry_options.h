@@ -97,13 +97,12 @@ inline constexpr auto kProtobufOptions = with_registry_options(
                  "Whether optional fields have types such as `Int32Value`."),
      flag_option("generate.struct.for.unions", "true",
                  "Whether the members of a oneof are read into a struct."),
-     service::Option{
-         .name = "time.precision.mode",
-         .type = service::OptionType::choice,
-         .default_value = "connect",
-         .allowed = "connect,microseconds,truncate",
-         .doc = "What a `Timestamp` or `TimeOfDay` is read as: milliseconds, and a finer value is an invalid "
-                "record; microseconds; or milliseconds without the finer digits."},
+     service::Option{.name = "time.precision.mode",
+                     .type = service::OptionType::choice,
+                     .default_value = "connect",
+                     .allowed = "connect,microseconds,truncate,truncate_to_microseconds",
+                     .doc = "What a `Timestamp` or `TimeOfDay` is read as: milliseconds or microseconds, and "
+                            "a finer value is an invalid record; or the same two without the finer digits."},
      kScrubNames});
 
 inline constexpr auto kJsonSchemaOptions =

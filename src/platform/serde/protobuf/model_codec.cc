@@ -5,6 +5,7 @@
 #include "base/strings/utf8.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/protobuf/datum.h"
+#include "platform/serde/protobuf/exact_times.h"
 #include "platform/serde/protobuf/model.h"
 
 namespace millrace::serde::protobuf {
@@ -66,6 +67,12 @@ Result<Value> read_built_in(const Schema& schema, const pb::Message& message, Ar
   }
 }
 
+bool has_nanoseconds(const Schema& schema, const pb::Message& message, Arena& arena) {
+  if (schema.logical != Logical::timestamp_micros && schema.logical != Logical::time_micros) return false;
+  const Fd& nanos = *message.GetDescriptor()->field(schema.logical == Logical::time_micros ? 3 : 1);
+  return scalar_value(message, nanos, 0, arena).as_integer() % 1000 != 0;
+}
+
 // The reverse: the values of the message's fields.
 Result<Value> built_in_parts(const Schema& schema, Value value, Arena& arena) {
   const auto n = Value::integer;
@@ -110,9 +117,11 @@ class MessageDecoder final : public Decoder {
     return record(schema_, *message, projection_, arena);
   }
 
+  void reject_lost_nanoseconds(std::string advice) { nanoseconds_advice_ = std::move(advice); }
+
  private:
-  static Result<Value> record(const Schema& schema, const pb::Message& message, const Projection& wanted,
-                              Arena& arena) {
+  Result<Value> record(const Schema& schema, const pb::Message& message, const Projection& wanted,
+                       Arena& arena) const {
     const std::span<Value> values = arena.values(schema.fields.size());
     for (size_t i = 0; i < values.size(); ++i) {
       const Fd& source = *message.GetDescriptor()->field(static_cast<int>(i));
@@ -127,8 +136,8 @@ class MessageDecoder final : public Decoder {
     return Value::record(values);
   }
 
-  static Result<Value> field(const Schema& schema, const pb::Message& message, const Fd& source,
-                             const Projection& wanted, Arena& arena) {
+  Result<Value> field(const Schema& schema, const pb::Message& message, const Fd& source,
+                      const Projection& wanted, Arena& arena) const {
     if (!source.is_repeated()) return item(schema, message, source, 0, wanted, arena);
     const int count = message.GetReflection()->FieldSize(message, &source);
     const std::span<Value> values = arena.values(static_cast<size_t>(count) * (source.is_map() ? 2 : 1));
@@ -146,12 +155,14 @@ class MessageDecoder final : public Decoder {
     return source.is_map() ? Value::map(values) : Value::array(values);
   }
 
-  static Result<Value> item(const Schema& schema, const pb::Message& message, const Fd& source, int index,
-                            const Projection& wanted, Arena& arena) {
+  Result<Value> item(const Schema& schema, const pb::Message& message, const Fd& source, int index,
+                     const Projection& wanted, Arena& arena) const {
     if (source.message_type() == nullptr) return scalar_value(message, source, index, arena);
     const pb::Reflection& reflection = *message.GetReflection();
     const pb::Message& nested = source.is_repeated() ? reflection.GetRepeatedMessage(message, &source, index)
                                                      : reflection.GetMessage(message, &source);
+    if (nanoseconds_advice_ && has_nanoseconds(schema, nested, arena))
+      return Error(ErrorCode::invalid_record, "the time would lose its nanoseconds. " + *nanoseconds_advice_);
     return schema.type == Type::record ? record(schema, nested, wanted, arena)
                                        : read_built_in(schema, nested, arena);
   }
@@ -159,6 +170,7 @@ class MessageDecoder final : public Decoder {
   const Schema& schema_;
   const std::unique_ptr<pb::Message> prototype_;
   const Projection projection_;
+  std::optional<std::string> nanoseconds_advice_;
 };
 
 class MessageEncoder final : public Encoder {
@@ -312,6 +324,12 @@ Status check_oneof_is_free(const pb::Message& message, const Fd& field) {
 std::unique_ptr<Decoder> make_decoder(const Schema& schema, std::unique_ptr<pb::Message> prototype,
                                       const Projection& projection) {
   return std::make_unique<MessageDecoder>(schema, std::move(prototype), projection);
+}
+
+void reject_lost_nanoseconds(Decoder& decoder, std::string advice) {
+  auto* const own = dynamic_cast<MessageDecoder*>(&decoder);
+  ASSERT(own != nullptr);
+  own->reject_lost_nanoseconds(std::move(advice));
 }
 
 std::unique_ptr<Encoder> make_encoder(const Schema& schema, std::unique_ptr<pb::Message> prototype) {
