@@ -413,6 +413,7 @@ class BinlogChangeLog final : public ChangeLog {
       return {};
     }
     const Gtid& gtid = committed->head.gtid;
+    catalog_->begin_rows({position_.file, position_.offset});
     emitter_.start(*committed, done,
                    !filters_rows_ || gtid.empty() || sources_.admits(gtid.source.substr(0, kUuidTextSize)),
                    is_fresh());

@@ -6,6 +6,7 @@
 #include "base/strings/text.h"
 #include "base/strings/utf8.h"
 #include "platform/connectors/cdc/mysql/tables/followed_tables.h"
+#include "platform/connectors/cdc/mysql/tables/hidden_labels.h"
 #include "platform/connectors/cdc/mysql/tables/key_scan.h"
 #include "platform/connectors/cdc/mysql/tables/schema_changes.h"
 #include "platform/connectors/cdc/mysql/tables/vacated_names.h"
@@ -97,10 +98,12 @@ class FollowingCatalog final : public Catalog {
     if (definition.is_sequence) return std::shared_ptr<const PreparedTable>();
     mapped->correct(definition);
     TRY_ASSIGN(PreparedTable prepared, prepare_table(table_name(name), definition, modes_));
+    if (!mapped->is_full()) labels_.attach(name, definition, prepared);
     while (prepared.columns.size() < map.columns.size()) prepared.columns.push_back({.name = "DB_ROW_HASH"});
     return with_cascades(std::move(prepared), &definition);
   }
 
+  void begin_rows(LogPosition at) override { labels_.set_position(at); }
   Status compare_with_server(LogPosition at) override { return tables_.compare_with_server(at); }
 
   std::string cascade_warning() override {
@@ -508,6 +511,7 @@ class FollowingCatalog final : public Catalog {
   std::unique_ptr<ServerDefinitions> server_;
   FollowedTables tables_;
   DefinitionHistory& history_ = tables_.history();
+  HiddenLabels labels_{*server_};
   VacatedNames vacated_;
   VacatedNames vacated_columns_;
   ColumnModes modes_;

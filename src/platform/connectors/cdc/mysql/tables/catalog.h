@@ -108,6 +108,8 @@ class Catalog {
   /// definition is not certain.
   virtual Result<std::shared_ptr<const PreparedTable>> find(const TableMap& map, LogPosition at,
                                                             bool is_fresh) = 0;
+  /// The rows of the transaction at `at` are about to be decoded.
+  virtual void begin_rows(LogPosition at) = 0;
   /// Compares a few definitions with the server's, and replaces those that also differed at the previous call. The
   /// stream is at `at`, between two transactions, and has passed the place where the log ended after that call.
   virtual Status compare_with_server(LogPosition at) = 0;

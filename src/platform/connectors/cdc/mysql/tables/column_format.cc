@@ -175,6 +175,15 @@ Result<Value> ColumnFormat::of_labels(uint64_t number, Arena& arena) const {
   if ((is_set ? static_cast<uint64_t>(std::bit_width(number)) : number) > labels.size())
     return Error(ErrorCode::invalid_record, "the value is beyond the labels of the column");
   if (number == 0) return Value::string("");
+  if (true_label) {
+    std::string text;
+    for (size_t i = 0; i < labels.size(); ++i) {
+      if (is_set ? (number >> (i % 64) & 1) == 0 : number != i + 1) continue;
+      TRY_ASSIGN(const std::string label, true_label(i));
+      text += text.empty() ? label : "," + label;
+    }
+    return arena.string(text);
+  }
   // Copied, because a record can outlive the definition.
   if (!is_set) return arena.string(labels[number - 1]);
   size_t size = 0;

@@ -2,6 +2,8 @@
 // then call the same function here, so a row has the same value in both.
 #pragma once
 
+#include <functional>
+
 #include "platform/connectors/cdc/events.h"
 #include "platform/connectors/cdc/mysql/tables/cascades.h"
 
@@ -59,6 +61,8 @@ struct ColumnFormat {
   bool is_boolean = false;
   std::shared_ptr<const Charset> charset{};  ///< null if the bytes are UTF-8
   std::vector<std::string> labels{};
+  /// If it is set, it gives the label with an index instead of `labels`. Errors: also those of the database.
+  std::function<Result<std::string>(size_t)> true_label{};
   ValueForm form{};
   bool is_referenced = false;  ///< by a foreign key of PreparedTable::cascades.by_update
 };

@@ -12,6 +12,10 @@ namespace {
 constexpr size_t kLaterDdlMax = 200'000;
 constexpr int kLabelRowsMax = 100'000;
 
+uint64_t label_number(const ColumnDefinition& column, size_t index) {
+  return column.is("set") ? uint64_t{1} << (index % 64) : index + 1;
+}
+
 /// For a row that begins with the name and the size of a file.
 ServerDefinitions::Place end_of(const std::vector<std::string>& file) {
   return ServerDefinitions::place_of({file[0], parse_integer<uint64_t>(file[1]).value_or(0)});
@@ -155,45 +159,50 @@ Result<ServerDefinitions::Shown> ServerDefinitions::show_printed(const Qualified
   return shown;
 }
 
+Result<std::optional<std::string>> ServerDefinitions::first_cell(
+    std::initializer_list<std::string> statements, database::Connection* reader) {
+  Result<database::Rows> rows = database::Rows();
+  for (const std::string& sql : statements) {
+    const size_t width = &sql + 1 == statements.end() ? 1 : 0;
+    if (rows.ok()) rows = reader != nullptr ? reader->query(sql, width) : query(sql, width);
+  }
+  if (!rows.ok() && connect::is_transient(rows.error())) return rows.error();
+  return rows.ok() && !rows->empty() ? std::optional(rows->front()[0]) : std::nullopt;
+}
+
+Result<std::optional<std::string>> ServerDefinitions::label_in_rows(const QualifiedName& name,
+                                                                    const ColumnDefinition& column,
+                                                                    size_t index, std::optional<int> rows_max,
+                                                                    database::Connection* reader) {
+  const bool is_set = column.is("set");
+  const uint64_t number = label_number(column, index);
+  // The place of a label in a value of a SET is the number of bits up to its own.
+  const std::string label = fmt::format(
+      "SUBSTRING_INDEX(SUBSTRING_INDEX(c, ',', BIT_COUNT(n & {})), ',', -1)", number | (number - 1));
+  return first_cell(
+      {fmt::format(
+          "SELECT {0} FROM (SELECT CONVERT({1} USING utf8mb4) AS c, {1} + 0 AS n FROM {2}{3}) AS few "
+          "WHERE n {4} {5} LIMIT 1",
+          is_set ? label : "c", quoted_name(column.name), name.quoted(),
+          rows_max ? fmt::format(" LIMIT {}", *rows_max) : "", is_set ? "&" : "=", number)},
+      reader);
+}
+
 /// SHOW CREATE TABLE and information_schema print '?' for a character beyond U+FFFF. A variable of the column's type
-/// has the true label. MySQL has no such variables, so a row with the label is needed there.
+/// has the true label. MySQL has no such variables, so a row with the label is needed there; see also HiddenLabels.
 Status ServerDefinitions::recover_labels(const QualifiedName& name, ColumnDefinition& column,
                                          database::Connection* reader) {
-  const auto run = [&](const std::string& sql, size_t width) {
-    return reader != nullptr ? reader->query(sql, width) : query(sql, width);
-  };
-  const std::string quoted = quoted_name(column.name);
   for (size_t i = 0; i < column.labels.size() && character_bytes_max(column.charset) == 4; ++i) {
     if (!column.labels[i].contains('?')) continue;
-    const bool is_set = column.is("set");
-    const uint64_t number = is_set ? uint64_t{1} << (i % 64) : i + 1;
-    Result<database::Rows> rows = database::Rows();
-    if (version_.is_mariadb) {
-      rows = run(fmt::format("BEGIN NOT ATOMIC DECLARE v TYPE OF {}.{}; SET v = {}; SET @label = CONVERT(v "
-                             "USING utf8mb4); END",
-                             name.quoted(), quoted, number),
-                 0);
-      if (rows.ok()) rows = run("SELECT @label", 1);
-    } else {
-      // The place of a label in a value of a SET is the number of bits up to its own.
-      const std::string label = fmt::format(
-          "SUBSTRING_INDEX(SUBSTRING_INDEX(c, ',', BIT_COUNT(n & {})), ',', -1)", number | (number - 1));
-      rows = run(
-          fmt::format("SELECT {0} FROM (SELECT CONVERT({1} USING utf8mb4) AS c, {1} + 0 AS n FROM {2} LIMIT "
-                      "{3}) AS few WHERE n {4} {5} LIMIT 1",
-                      is_set ? label : "c", quoted, name.quoted(), kLabelRowsMax, is_set ? "&" : "=", number),
-          1);
-    }
-    if (!rows.ok() && connect::is_transient(rows.error())) return rows.error();
-    if (rows.ok() && !rows->empty()) {
-      if (column.default_value.value == column.labels[i]) column.default_value.value = rows->front()[0];
-      column.labels[i] = rows->front()[0];
-    } else {
-      context_.trace().warn(
-          "if the label '{}' of {}.{} has a character beyond U+FFFF, the stream needs "
-          "binlog_row_metadata=FULL to know it",
-          column.labels[i], name.text(), column.name);
-    }
+    const std::string assignment = fmt::format(
+        "BEGIN NOT ATOMIC DECLARE v TYPE OF {}.{}; SET v = {}; SET @label = CONVERT(v USING utf8mb4); END",
+        name.quoted(), quoted_name(column.name), label_number(column, i));
+    TRY_ASSIGN(const std::optional<std::string> label,
+               version_.is_mariadb ? first_cell({assignment, "SELECT @label"}, reader)
+                                   : label_in_rows(name, column, i, kLabelRowsMax, reader));
+    if (!label) continue;
+    if (column.default_value.value == column.labels[i]) column.default_value.value = *label;
+    column.labels[i] = *label;
   }
   return {};
 }

@@ -44,6 +44,10 @@ class ServerDefinitions {
   Result<Shown> show(const QualifiedName& name, database::Connection* reader = nullptr);
   /// Like show(), but it reads no rows, so a label can have '?' for a character beyond U+FFFF.
   Result<Shown> show_printed(const QualifiedName& name, database::Connection* reader = nullptr);
+  /// The label with this index, if one of the table's first `rows_max` rows has it. `reader` is as for show().
+  Result<std::optional<std::string>> label_in_rows(const QualifiedName& name, const ColumnDefinition& column,
+                                                   size_t index, std::optional<int> rows_max,
+                                                   database::Connection* reader = nullptr);
   /// Whether the binlog has the rows that foreign keys change, as it has since MySQL 9.6.
   Result<bool> logs_cascades();
   Result<Place> end_of_log();
@@ -67,6 +71,9 @@ class ServerDefinitions {
   };
 
   ServerDefinitions(Catalog::Connect connect, connect::Context& context);
+  /// The first cell of the last of `statements`. Nothing if it has no row, or the server rejects one of them.
+  Result<std::optional<std::string>> first_cell(std::initializer_list<std::string> statements,
+                                                database::Connection* reader);
   Status recover_labels(const QualifiedName& name, ColumnDefinition& column, database::Connection* reader);
   Status read_ahead(Place from);
   void note(Place place, std::string_view info);
