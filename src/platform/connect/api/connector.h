@@ -109,6 +109,9 @@ class SinkContext : public virtual Context {
   /// Asks the brokers. Errors: theirs.
   virtual Result<size_t> partition_count(const std::string& /*topic*/) { return size_t{1}; }
 
+  /// Whether the task should fail if its target has lost what it has written (behavior.on.target.loss).
+  virtual bool checks_target() const { return true; }
+
   // For exactly once: a task writes down what it is about to do with the records from an offset on.
 
   /// Commits `offset`, before which all must be stored, with a `note` of up to 4,000 bytes, and waits. Later commits
@@ -141,6 +144,9 @@ struct TargetFinding {
   std::string evidence{};
   std::string loss{};  ///< how the target contradicts the earlier evidence: "the index users was deleted"
 };
+
+/// The error with which a sink fails after TargetFinding::loss.
+Error lost_target(const Context& context, std::string_view loss);
 
 class SinkTask {
  public:

@@ -82,7 +82,7 @@ inline constexpr service::Option kSinkOptions[] = {
      .default_value = "fail",
      .allowed = "fail,ignore",
      .doc = "What happens if the target was restored, recreated or emptied. Set `ignore` if another program "
-            "removes the sink's output on purpose. The JDBC and Iceberg sinks always fail."},
+            "removes the sink's output on purpose. The JDBC and Iceberg sinks always fail after a restore."},
 };
 
 inline constexpr service::Option kSourceOptions[] = {

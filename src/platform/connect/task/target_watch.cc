@@ -1,12 +1,15 @@
 #include "platform/connect/task/target_watch.h"
 
+#include <ranges>
+
+#include "base/strings/text.h"
+
 namespace millrace::connect {
 namespace {
 
 constexpr size_t kWatchedPartsMax = 10'000;
 constexpr int64_t kIdleLookFactor = 6;  // a part without new records is looked at less often
 
-/// Such a sink writes to a new place every day, and the old ones are meant to expire.
 bool routes_by_time(const ConnectorConfig& config) {
   return std::ranges::any_of(config.transforms, [](const TransformStep& step) {
     return step.transform.plugin->info.class_name.ends_with("TimestampRouter");
@@ -15,21 +18,21 @@ bool routes_by_time(const ConnectorConfig& config) {
 
 }  // namespace
 
-TargetWatch::TargetWatch(TaskContext& context, SinkCheckpoints& checkpoints)
-    : context_(context),
-      checkpoints_(checkpoints),
-      is_on_(context.config().kind_options().text("behavior.on.target.loss") == "fail" &&
-             !routes_by_time(context.config())),
-      interval_ms_(std::clamp<int64_t>(context.worker().config.flush_interval_ms, 1'000, 10'000)) {}
-
-Error TargetWatch::refusal(const std::string& loss) const {
+Error lost_target(const Context& context, std::string_view loss) {
   return Error(
       ErrorCode::offset_out_of_range,
       fmt::format("{}, so the target may lack records that the sink has written. Set the offsets back to "
                   "before the first missing record, or to their present values if nothing is missing. If "
                   "data is removed there on purpose, set behavior.on.target.loss=ignore instead. {}",
-                  loss, how_to_set_offsets(context_.connector())));
+                  loss, how_to_set_offsets(context.connector())));
 }
+
+TargetWatch::TargetWatch(TaskContext& context, SinkCheckpoints& checkpoints)
+    : context_(context),
+      checkpoints_(checkpoints),
+      is_on_(context.checks_target()),
+      routes_by_time_(routes_by_time(context.config())),
+      interval_ms_(std::clamp<int64_t>(context.worker().config.flush_interval_ms, 1'000, 10'000)) {}
 
 Status TargetWatch::load(const std::set<client::TopicPartition>& partitions) {
   if (!is_on_) return {};
@@ -38,8 +41,8 @@ Status TargetWatch::load(const std::set<client::TopicPartition>& partitions) {
   std::erase_if(parts_, [&](const auto& entry) { return !topics.contains(entry.first.topic); });
   TRY_ASSIGN(const auto findings, checkpoints_.findings());
   for (const auto& [part, finding] : findings) {
-    if (!topics.contains(part.topic)) continue;
-    if (!finding.loss.empty()) return refusal(finding.loss);
+    if (!topics.contains(part.topic) || part.routed.empty() != routes_by_time_) continue;
+    if (!finding.loss.empty()) return lost_target(context_, finding.loss);
     if (parts_.size() < kWatchedPartsMax) parts_.try_emplace(part, false);
   }
   all_due_ms_ = 0;
@@ -48,10 +51,15 @@ Status TargetWatch::load(const std::set<client::TopicPartition>& partitions) {
 
 void TargetWatch::note(std::span<const Record> records) {
   if (!is_on_) return;
-  for (const Record* last = nullptr; const Record& record : records) {
-    if (last != nullptr && last->origin.where == record.origin.where && last->topic == record.topic) continue;
-    last = &record;
-    TargetPart part{record.origin.where->topic, std::string(record.topic)};
+  const auto is_same_part = [](const Record& a, const Record& b) {
+    return a.origin.where == b.origin.where && a.topic == b.topic;
+  };
+  for (const auto& run : records | std::views::chunk_by(is_same_part)) {
+    TargetPart part{run.front().origin.where->topic, std::string(run.front().topic)};
+    if (routes_by_time_) {
+      if (written_.size() < kWatchedPartsMax) written_[part] += run.size();
+      part.routed.clear();
+    }
     const bool is_new = !parts_.contains(part);
     if (is_new && parts_.size() >= kWatchedPartsMax) continue;
     if (is_new) written_due_ms_ = 0;
@@ -83,12 +91,43 @@ Status TargetWatch::look(SinkTask& task, bool has_pending, bool is_last) {
 
 Status TargetWatch::look_at(SinkTask& task, const TargetPart& part, bool was_written) {
   const TargetFinding earlier = checkpoints_.finding(part);
-  if (!earlier.loss.empty()) return refusal(earlier.loss);
-  TRY_ASSIGN(const TargetFinding now, task.inspect(part, earlier.evidence, was_written));
+  if (!earlier.loss.empty()) return lost_target(context_, earlier.loss);
+  TRY_ASSIGN(const TargetFinding now, routes_by_time_ ? inspect_latest(task, part.topic, earlier.evidence)
+                                                      : task.inspect(part, earlier.evidence, was_written));
   // A loss is stored, because a counter in the target can grow past the evidence again.
   if (!now.loss.empty() || (!now.evidence.empty() && now.evidence != earlier.evidence))
     TRY(checkpoints_.store_finding(part, now));
-  return now.loss.empty() ? Status() : refusal(now.loss);
+  return now.loss.empty() ? Status() : lost_target(context_, now.loss);
+}
+
+Result<TargetFinding> TargetWatch::inspect_latest(SinkTask& task, const std::string& topic,
+                                                  std::string_view earlier) {
+  constexpr int64_t kShortestExpiryMs = 86'000'000;
+  int64_t written_ms = parse_integer(take_until(earlier, ' ')).value_or(0);
+  TargetPart part{topic, std::string(take_until(earlier, '\n'))};
+  // A few late records must not move the watch to a part that is about to expire.
+  std::pair<size_t, TargetPart> busiest{};
+  for (const auto& [written, count] : written_) {
+    if (written.topic == topic) busiest = std::max(busiest, std::pair(count, written));
+  }
+  const bool is_watched = written_ms + kShortestExpiryMs >= context_.wall_ms();
+  TargetFinding found;
+  if (is_watched) {
+    TRY_ASSIGN(found, task.inspect(part, std::string(earlier), part == busiest.second));
+    if (!found.loss.empty()) return found;
+    if (found.evidence.empty()) found.evidence = earlier;
+  }
+  if (busiest.first > 0 && (!is_watched || part != busiest.second)) {
+    TRY_ASSIGN(TargetFinding next, task.inspect(busiest.second, "", true));
+    if (!next.evidence.empty()) {
+      found = std::move(next);
+      part = busiest.second;
+    }
+  }
+  if (found.evidence.empty()) return found;  // a task that holds its records back has evidence later
+  if (busiest.first > 0) written_ms = context_.wall_ms();
+  std::erase_if(written_, [&](const auto& entry) { return entry.first.topic == topic; });
+  return TargetFinding{fmt::format("{} {}\n{}", written_ms, part.routed, found.evidence)};
 }
 
 }  // namespace millrace::connect

@@ -3,6 +3,9 @@
 // The task says what shows the target's present state (SinkTask::inspect()). That evidence is kept with the worker's
 // offsets, and is replaced only after the target has been found to agree with it. So any state from before the latest
 // look is recognized, however much has been written since.
+//
+// A sink that routes by time writes to a new part every day, and the old ones are meant to expire. For each topic, only the
+// part that it has written last is watched, and only for a day.
 #pragma once
 
 #include "platform/connect/store/sink_checkpoints.h"
@@ -26,13 +29,16 @@ class TargetWatch {
 
  private:
   Status look_at(SinkTask& task, const TargetPart& part, bool was_written);
-  Error refusal(const std::string& loss) const;
+  /// As SinkTask::inspect(), for the latest part of `topic`. The evidence is "TIME PART\nEVIDENCE".
+  Result<TargetFinding> inspect_latest(SinkTask& task, const std::string& topic, std::string_view earlier);
 
   TaskContext& context_;
   SinkCheckpoints& checkpoints_;
   const bool is_on_;
+  const bool routes_by_time_;  // a part without `routed` then stands for all parts of its topic
   const int64_t interval_ms_;
-  std::map<TargetPart, bool> parts_;  // whether each was written since its last look
+  std::map<TargetPart, bool> parts_;      // whether each was written since its last look
+  std::map<TargetPart, size_t> written_;  // if `routes_by_time_`: the records since the last look
   int64_t written_due_ms_ = 0;
   int64_t all_due_ms_ = 0;
   TraceLimit logged_{1, 600'000};

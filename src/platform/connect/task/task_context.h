@@ -108,6 +108,9 @@ class TaskContext final : public SourceContext, public SinkContext, private Trac
     if (on_expect_topic) on_expect_topic(topic);
   }
   Result<size_t> partition_count(const std::string& topic) override;
+  bool checks_target() const override {
+    return config_.kind_options().text("behavior.on.target.loss") == "fail";
+  }
   Status reject(const Record& record, Error why) override { return on_reject(record, std::move(why)); }
   Status skip(const Record& record, Error why) override {
     return (on_skip ? on_skip : on_reject)(record, std::move(why));

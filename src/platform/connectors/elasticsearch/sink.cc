@@ -13,6 +13,7 @@
 #include "platform/connectors/elasticsearch/conflicts.h"
 #include "platform/connectors/elasticsearch/elasticsearch.h"
 #include "platform/connectors/elasticsearch/indices.h"
+#include "platform/connectors/elasticsearch/marks.h"
 #include "platform/connectors/elasticsearch/options.h"
 
 namespace millrace::connectors::elasticsearch {
@@ -109,8 +110,27 @@ class Sink final : public connect::SinkTask {
   }
 
   Result<connect::TargetFinding> inspect(const connect::TargetPart& part, const std::string& earlier,
-                                         bool) override {
-    return Indices::inspect(*cluster_, indices_.name_of(part.routed), earlier);
+                                         bool was_written) override {
+    const std::string index = indices_.name_of(part.routed);
+    TRY_ASSIGN(const connect::TargetFinding found, Indices::inspect(*cluster_, index, earlier));
+    if (found.evidence.empty()) return found;
+    const serde::Json before = serde::parse_json_or_null(earlier);
+    const int64_t earlier_mark =
+        serde::text_member(before, "name") == index ? serde::integer_member(before, "mark").value_or(0) : 0;
+    const Result<int64_t> mark =
+        advance_mark(*cluster_, fmt::format("{} {} {}", context_.connector(), part.topic, index),
+                     earlier_mark, was_written);
+    if (!mark.ok() && connect::is_transient(mark.error())) return mark.error();
+    if (!mark.ok() && !std::exchange(lacks_marks_, true))
+      context_.trace().warn("a restore of the cluster's disks would not be noticed: {}",
+                            mark.error().message);
+    if (mark.ok() && *mark < earlier_mark)
+      return connect::TargetFinding{
+          .loss = fmt::format(
+              "the cluster was restored: the counter of {} in millrace-sink-marks has gone back", index)};
+    serde::Json evidence = serde::parse_json_or_null(found.evidence);
+    evidence["mark"] = mark.ok() ? *mark : earlier_mark;
+    return connect::TargetFinding{serde::dump_json(evidence)};
   }
 
   std::optional<int64_t> first_pending(const client::TopicPartition& where) const override {
@@ -377,6 +397,7 @@ class Sink final : public connect::SinkTask {
   std::unique_ptr<Cluster> cluster_;
   connect::SinkContext& context_;
   Conflicts conflicts_;
+  bool lacks_marks_ = false;
   std::map<client::TopicPartition, Progress> progress_;  // kept up to date only while there are conflicts
   // Since the task has started.
   size_t written_ = 0;
