@@ -101,7 +101,7 @@ Status OffsetTable::claim(const connect::Origin& origin) {
 
   std::string_view rest = note;
   const std::optional<int64_t> noted =
-      take_prefix(rest, note_prefix()) ? parse_integer(rest, 0) : std::nullopt;
+      take_prefix(rest, note_prefix()) ? parse_integer(take_until(rest, ' '), 0) : std::nullopt;
   if (!noted) {
     // Some ODBC drivers count only the rows that an update has changed.
     claim.last.bits = crc32c(as_bytes(token_));
@@ -127,6 +127,7 @@ Status OffsetTable::claim(const connect::Origin& origin) {
         return connect::unprovable_history(context_.connector(), "the database", where, claim.next,
                                            "confirm the present offset");
     }
+    if (claim.next == *noted) claim.witness = rest;
     if (claim.next < *noted)
       return Error(ErrorCode::offset_out_of_range,
                    fmt::format("the database has the records of {0} before offset {1}, but the sink had "
@@ -200,6 +201,29 @@ bool OffsetTable::has_stored(const connect::Record& record) const {
   return found != claims_.end() && record.origin.fetched->offset < found->second.next;
 }
 
+client::Partitions OffsetTable::claimed() const {
+  client::Partitions partitions;
+  for (const auto& [where, claim] : claims_) partitions.insert(partitions.end(), where);
+  return partitions;
+}
+
+std::string_view OffsetTable::witness(const client::TopicPartition& where) const {
+  const auto found = claims_.find(where);
+  return found != claims_.end() ? std::string_view(found->second.witness) : "";
+}
+
+void OffsetTable::set_witness(const client::TopicPartition& where, std::string text) {
+  const auto found = claims_.find(where);
+  if (found == claims_.end() || found->second.witness == text) return;
+  found->second.witness = std::move(text);
+  set_note(where, found->second);
+}
+
+void OffsetTable::set_note(const client::TopicPartition& where, const Claim& claim) {
+  context_.set_note(where, fmt::format("{}{}{}{}", note_prefix(), claim.next,
+                                       claim.witness.empty() ? "" : " ", claim.witness));
+}
+
 void OffsetTable::add(const connect::Record& record) {
   if (name_.name.empty()) return;
   if (added_.empty() || added_.back().where != record.origin.where) added_.emplace_back();
@@ -210,13 +234,13 @@ Status OffsetTable::commit() {
   std::map<client::TopicPartition, Claim> changed;
   for (const connect::Origin& last : std::exchange(added_, {}))
     changed[*last.where] = {claims_.at(*last.where).id, last.fetched->offset + 1,
-                            connect::Fingerprint::of(*last.fetched)};
+                            connect::Fingerprint::of(*last.fetched), claims_.at(*last.where).witness};
   // The rejected records before these offsets are not delivered again.
   TRY(context_.await_dead_letters());
   for (const auto& [where, claim] : changed) TRY(write_next(where, claim, claims_.at(where).next));
   TRY(connection_.commit());
   for (auto& [where, claim] : changed) {
-    context_.set_note(where, note_prefix() + std::to_string(claim.next));
+    set_note(where, claim);
     claims_[where] = std::move(claim);
   }
   return {};

@@ -10,8 +10,8 @@
 //
 // A replaced task that gets as far as 1 never reaches 3. The rightful owner then fails in 3, and claims the row again.
 //
-// The note of the committed offset is "jdbc-1 TABLE NEXT": a checksum of this table's name, and an offset that the row has
-// had. A user who sets the offsets removes the note, and the row's offset is then ignored. The row also has a fingerprint
+// The note of the committed offset is "jdbc-1 TABLE NEXT WITNESS": a checksum of this table's name, an offset that the row has
+// had, and the text of row_witnesses.h at that offset, if there is one. A user who sets the offsets removes the note, and the row's offset is then ignored. The row also has a fingerprint
 // of the last record, because restored brokers give other records the offsets that the row counts as stored.
 #pragma once
 
@@ -32,6 +32,12 @@ class OffsetTable {
   /// Whether an earlier task has stored this record, and ended before it committed the offset.
   bool has_stored(const connect::Record& record) const;
 
+  client::Partitions claimed() const;
+  /// Empty if there is none, or if the database has later records than the note knows of.
+  std::string_view witness(const client::TopicPartition& where) const;
+  /// For the state after the latest commit(). Does nothing unless the partition is claimed.
+  void set_witness(const client::TopicPartition& where, std::string text);
+
   /// Notes that the open transaction has this record. The records of a partition come in their order.
   void add(const connect::Record& record);
   /// Updates the rows and commits the open transaction. Error: also unavailable(), if another task has claimed one.
@@ -42,9 +48,11 @@ class OffsetTable {
     std::string id;
     int64_t next = 0;
     connect::Fingerprint last{};
+    std::string witness{};
   };
 
   std::string note_prefix() const;
+  void set_note(const client::TopicPartition& where, const Claim& claim);
   Error other_history(const client::TopicPartition& where, int64_t next) const;
   Status prepare();
   Status claim(const connect::Origin& origin);

@@ -26,6 +26,7 @@ Status RowBatch::store_rows(Rows rows) {
 Status RowBatch::attempt(Rows rows, Scope scope) {
   const bool is_whole = scope == Scope::transaction;
   TRY(is_whole ? connection_.begin() : connection_.execute("SAVEPOINT part"));
+  if (is_whole) TRY(witnesses_.check_before(rows));
   Status status = write(rows);
   if (status.ok() && is_whole) status = commit(rows);
   if (!status.ok() && status.code() != ErrorCode::invalid_record) return status;
@@ -56,7 +57,9 @@ Status RowBatch::isolate(Rows rows, Scope scope) {
 
 Status RowBatch::commit(Rows rows) {
   for (const Row& row : rows) offsets_.add(*row.record);
-  return offsets_.commit();
+  TRY(offsets_.commit());
+  witnesses_.note_committed(rows);
+  return {};
 }
 
 Status RowBatch::write(Rows rows) {

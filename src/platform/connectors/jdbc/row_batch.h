@@ -2,24 +2,22 @@
 // constraints allow (WriteRules). If the database rejects a row, the batch is halved until that row is alone.
 #pragma once
 
-#include "platform/connectors/jdbc/offset_table.h"
-#include "platform/connectors/jdbc/target_tables.h"
+#include "platform/connectors/jdbc/row_witnesses.h"
 
 namespace millrace::connectors::jdbc {
 
 class RowBatch {
  public:
-  struct Row {
-    const connect::Record* record = nullptr;
-    const Layout* layout = nullptr;
-    const database::Parameter* values = nullptr;  ///< for the layout's columns; a delete has only the key
-    Change::Kind kind = Change::Kind::write;      ///< `none` after it has been rejected
-  };
+  using Row = ChangedRow;
 
   /// The arguments must outlive the object.
   RowBatch(database::Operation operation, database::Connection& connection, OffsetTable& offsets,
-           connect::SinkContext& context)
-      : operation_(operation), connection_(connection), offsets_(offsets), context_(context) {}
+           RowWitnesses& witnesses, connect::SinkContext& context)
+      : operation_(operation),
+        connection_(connection),
+        offsets_(offsets),
+        witnesses_(witnesses),
+        context_(context) {}
 
   void add(const Row& row) { rows_.push_back(row); }
   /// Empties the batch. After success, each row is committed or rejected.
@@ -43,6 +41,7 @@ class RowBatch {
   database::Operation operation_;
   database::Connection& connection_;
   OffsetTable& offsets_;
+  RowWitnesses& witnesses_;
   connect::SinkContext& context_;
   std::vector<Row> rows_;
 

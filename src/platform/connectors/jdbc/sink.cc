@@ -21,7 +21,8 @@ class JdbcSinkTask final : public connect::SinkTask {
         encoder_(settings_.login.zone),
         offsets_(settings_.is_verifying ? database::TableName() : tables_.offsets_table(), *connection_,
                  context),
-        batch_(settings_.operation, *connection_, offsets_, context) {}
+        witnesses_(settings_, *connection_, tables_, offsets_, context),
+        batch_(settings_.operation, *connection_, offsets_, witnesses_, context) {}
 
   Status put(std::span<const connect::Record> records) override {
     if (!records.empty()) {
@@ -30,6 +31,8 @@ class JdbcSinkTask final : public connect::SinkTask {
       // A table has changed since it was described. The next task describes it again.
       if (status.code() == ErrorCode::not_found) return connect::unavailable(status.error().message);
       TRY(status);
+    } else {
+      TRY(witnesses_.check_while_idle());
     }
     std::string activity = "waiting for records";
     if (has_skipped_)
@@ -209,6 +212,7 @@ class JdbcSinkTask final : public connect::SinkTask {
   int64_t lone_tombstones_ = 0;
 
   OffsetTable offsets_;
+  RowWitnesses witnesses_;
   RowBatch batch_;
   // What the batch refers to.
   std::vector<std::unique_ptr<Layout>> layouts_;

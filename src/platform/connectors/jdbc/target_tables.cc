@@ -38,6 +38,7 @@ WriteRules WriteRules::of(const database::TableConstraints& constraints, databas
       rules.has_second_key |= std::ranges::none_of(unique, is_generated);
     }
   }
+  rules.keeps_written_rows = key_is_unique && !constraints.has_triggers && !constraints.has_foreign_keys;
   const bool are_independent = key_is_unique && !rules.has_second_key;
   if (constraints.has_triggers || (!are_independent && operation != database::Operation::insert))
     return rules;

@@ -17,7 +17,8 @@ enum class Batching : uint8_t {
 
 struct WriteRules {
   Batching batching = Batching::one_by_one;
-  bool has_second_key = false;  ///< see database::Write
+  bool has_second_key = false;      ///< see database::Write
+  bool keeps_written_rows = false;  ///< a written row is in the table until a change deletes its key
 
   /// `written`: the columns of the changes, the key first. `all`: those of the table.
   static WriteRules of(const database::TableConstraints& constraints, database::Operation operation,
@@ -59,6 +60,14 @@ struct Layout {
   std::vector<database::Column> columns;
 };
 
+/// A record as values for the columns of a table.
+struct ChangedRow {
+  const connect::Record* record = nullptr;
+  const Layout* layout = nullptr;
+  const database::Parameter* values = nullptr;  ///< for the layout's columns; a delete has only the key
+  Change::Kind kind = Change::Kind::write;      ///< `none` after it has been rejected
+};
+
 class TargetTables {
  public:
   /// The arguments must outlive the object.
@@ -78,6 +87,8 @@ class TargetTables {
   const database::TableConstraints& constraints(const Layout& layout) {
     return tables_[layout.table_text].constraints;
   }
+  /// For Change::table.
+  database::TableName table_name(std::string_view text) const;
   /// The table of the setting offsets.table; it has no name if that is `none`.
   database::TableName offsets_table() const;
   /// A table that lacks a column, or whose description is old, is described again, but only once between two of these calls.
@@ -101,7 +112,6 @@ class TargetTables {
   };
 
   std::string stored_name(std::string_view name) const;
-  database::TableName table_name(std::string_view text) const;
   Status check_has_one_name(const std::string& text, const database::TableName& table) const;
   Status describe(const database::TableName& name, Table& table);
   Status read_constraints(const Layout& layout, Table& table);
