@@ -111,6 +111,7 @@ class JdbcSinkTask final : public connect::SinkTask {
       if (change_.skip == Change::Skip::without_table) return skip_tombstone(record);
       return {};
     }
+    TRY(tables_.check_one_source(change_));
     if (change_.kind == Change::Kind::truncate) TRY(check_truncation(record));
     if (change_.kind == Change::Kind::remove && !is_tombstone)
       last_deletes_[*record.origin.where] = key_checksum(record);

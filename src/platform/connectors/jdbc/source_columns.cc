@@ -29,12 +29,42 @@ Result<std::vector<database::Column>> SourceColumns::find_retired(std::string_vi
   for (const database::Column& column : present) {
     if (std::string id = id_of(column); !std::exchange(is_known_[id], true)) ids.push_back(std::move(id));
   }
-  TRY(store(ids));
+  const Status stored = store(ids, database::Operation::upsert);
+  // Another task has inserted the same row. No record is at fault.
+  if (stored.code() == ErrorCode::invalid_record) return connect::unavailable(stored.error().message);
+  TRY(stored);
 
   std::vector<database::Column> retired;
   std::ranges::copy_if(absent, std::back_inserter(retired),
                        [&](const database::Column& column) { return is_known_[id_of(column)]; });
   return retired;
+}
+
+Status SourceColumns::claim_table(std::string_view topic, const database::TableName& table,
+                                  std::string_view naming) {
+  const std::string taken = fmt::format("table/{:08x}{:08x}{:08x}", crc32c(as_bytes(connector_)),
+                                        crc32c(as_bytes(naming)), crc32c(as_bytes(table.text())));
+  const std::string ids[] = {taken, fmt::format("{}{:08x}", taken, crc32c(as_bytes(topic)))};
+  const std::string& own = ids[1];
+  if (only_reads_ || is_known_.contains(own)) return {};
+  TRY(load(ids));
+  if (is_known_.contains(own)) return {};
+  // The database rejects the insert if another topic has the table, also one of a task that is just a little faster.
+  const Status stored =
+      is_known_.contains(taken) ? Status(ErrorCode::invalid_record) : store(ids, database::Operation::insert);
+  if (stored.code() != ErrorCode::invalid_record) {
+    if (stored.ok()) is_known_[taken] = is_known_[own] = true;
+    return stored;
+  }
+  if (!is_known_.contains(taken)) return connect::unavailable(stored.error().message);
+  return Error(
+      ErrorCode::invalid_config,
+      fmt::format(
+          "topic {} would fill the table {}, which has the rows of another topic, so rows with equal "
+          "keys would replace each other. Put ${{topic}}, ${{source.schema}} or ${{source.db}} into the "
+          "name of the table. To merge the topics on purpose, give them one name with RegexRouter, and "
+          "use ${{topic}}. If the other topic is no longer read, run: DELETE FROM {} WHERE id LIKE '{}%'",
+          topic, table.text(), store_.text(), taken));
 }
 
 Status SourceColumns::load(std::span<const std::string> ids) {
@@ -60,7 +90,7 @@ Status SourceColumns::load(std::span<const std::string> ids) {
   return {};
 }
 
-Status SourceColumns::store(std::span<const std::string> ids) {
+Status SourceColumns::store(std::span<const std::string> ids, database::Operation operation) {
   using Kind = database::Parameter::Kind;
   using Row = std::array<database::Parameter, 4>;
   if (ids.empty() || only_reads_ || store_columns_.size() != Row().size()) return {};
@@ -70,11 +100,7 @@ Status SourceColumns::store(std::span<const std::string> ids) {
   std::vector<const database::Parameter*> rows;
   for (const Row& row : values) rows.push_back(row.data());
   TRY(connection_.begin());
-  const Result<size_t> written =
-      connection_.write({database::Operation::upsert, store_, store_columns_, 1, rows});
-  // Another task has inserted the same row. No record is at fault.
-  if (written.code() == ErrorCode::invalid_record) return connect::unavailable(written.error().message);
-  TRY(written);
+  TRY(connection_.write({operation, store_, store_columns_, 1, rows}));
   return connection_.commit();
 }
 

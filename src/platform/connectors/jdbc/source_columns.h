@@ -2,7 +2,8 @@
 // lack the field, and the copy must not keep the old value. Only this history tells such a column from one that the user
 // has added to the copy.
 //
-// Each column that a record has had gets a row in the table of offsets, whose id is "column/" and a hash of the names.
+// Each column that a record has had gets a row in the table of offsets, whose id is "column/" and a hash of the names. A
+// row whose id begins with "table/" says which topic fills a table.
 #pragma once
 
 #include "platform/connectors/database/connection.h"
@@ -25,9 +26,13 @@ class SourceColumns {
                                                      std::span<const database::Column> present,
                                                      std::span<const database::Column> absent);
 
+  /// Notes that `topic` fills `table`, under the setting `naming`. No transaction may be open. Error: also invalid_config,
+  /// if another topic has filled it.
+  Status claim_table(std::string_view topic, const database::TableName& table, std::string_view naming);
+
  private:
   Status load(std::span<const std::string> ids);
-  Status store(std::span<const std::string> ids);
+  Status store(std::span<const std::string> ids, database::Operation operation);
 
   const database::TableName store_;
   const std::string connector_;

@@ -173,6 +173,18 @@ Status TargetTables::check_has_one_name(const std::string& text, const database:
   return {};
 }
 
+Status TargetTables::check_one_source(const Change& change) {
+  if (!change.is_event || (change.topic == claimed_topic_ && change.table == claimed_table_)) return {};
+  // A name that is fixed, or that a transform has chosen, merges tables on purpose.
+  const std::string& format = settings_.table_format;
+  if (format.contains("${source.table}") && !format.contains("${topic}") &&
+      !settings_.tables_of_topics.contains(change.topic))
+    TRY(source_columns_.claim_table(change.topic, table_name(change.table), format));
+  claimed_topic_ = change.topic;
+  claimed_table_ = change.table;
+  return {};
+}
+
 Result<bool> TargetTables::refresh(const Layout& layout) {
   Table& table = tables_[layout.table_text];
   if (table.generation != generation_) TRY(describe(layout.table, table));

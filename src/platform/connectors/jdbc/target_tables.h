@@ -81,6 +81,8 @@ class TargetTables {
   /// No transaction may be open. Null for a delete from a table that is still to be created. Errors: invalid_record
   /// (a column is missing), invalid_config (the table is), and those of the connection.
   Result<std::unique_ptr<Layout>> lay_out(const Change& change);
+  /// Error: invalid_config, if the names of two captured tables give one table. No transaction may be open.
+  Status check_one_source(const Change& change);
   /// Describes the table again, unless that was done after the last expire(). Returns true if `layout` is older.
   Result<bool> refresh(const Layout& layout);
   /// For the latest result of lay_out().
@@ -123,7 +125,8 @@ class TargetTables {
   database::Connection& connection_;
   const Trace& trace_;
   SourceColumns source_columns_;
-  std::map<std::string, Table> tables_;  // by Change::table
+  std::map<std::string, Table> tables_;        // by Change::table
+  std::string claimed_topic_, claimed_table_;  // the latest of check_one_source()
   int64_t generation_ = 0;
   int64_t wall_ms_ = 0;
 };
