@@ -10,6 +10,18 @@
 namespace millrace::connectors::jdbc {
 namespace {
 
+/// As in "01/02/2026" and "1.2.26".
+bool has_ambiguous_date(serde::Value value, const database::Column& column) {
+  if (value.kind() != serde::Kind::string || column.type == database::SqlType::time ||
+      column.type == database::SqlType::interval)
+    return false;
+  const std::string_view text = value.as_string();
+  const size_t digits = text.find_first_not_of("0123456789");
+  return (digits == 1 || digits == 2) && text.size() > digits + 1 &&
+         std::string_view("/.-").contains(text[digits]) &&
+         std::isdigit(static_cast<unsigned char>(text[digits + 1])) != 0;
+}
+
 class JdbcSinkTask final : public connect::SinkTask {
  public:
   JdbcSinkTask(SinkSettings settings, std::unique_ptr<database::Connection> connection,
@@ -81,6 +93,10 @@ class JdbcSinkTask final : public connect::SinkTask {
              "that "
              "keeps schemas, or set decimal.handling.mode=string if all such texts are digits";
     if (!holds_times(column)) return "";
+    if (has_ambiguous_date(datum.value, column))
+      return "this date does not begin with a year of four digits, so the database would guess the order of "
+             "its "
+             "parts; send it in ISO 8601, or convert it with the transform TimestampConverter";
     using Source = connect::KeyTypes::Source;
     const Source source = is_key ? change_.type_sources[i] : Source::key;
     if (source == Source::other_row) return connect::kUnknownKeyUnit;
