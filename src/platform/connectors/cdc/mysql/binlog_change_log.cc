@@ -186,7 +186,8 @@ class BinlogChangeLog final : public ChangeLog {
       return false;
     }
     if (!server_->has_gtids() && !emitted_end_.file.empty()) {
-      TRY(server_->await_commits(kCommitMs));
+      TRY_ASSIGN(const bool is_visible, server_->await_commits(kCommitMs));
+      if (!is_visible) return false;
     } else if (!emitted_gtids_.empty()) {
       TRY_ASSIGN(const std::string is_visible,
                  server_->value(

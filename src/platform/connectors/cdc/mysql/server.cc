@@ -115,24 +115,38 @@ Result<std::optional<GtidSet>> Server::gtids_at(const Position& position) {
   return std::optional(std::move(set));
 }
 
+static constexpr std::string_view kCommittingCount = "Ongoing_anonymous_transaction_count";
+
 // A transaction owns its GTID, also an anonymous one, from its write to the log until its commit in the engine.
 Result<bool> Server::is_committing() {
   if (has_gtids_) {
     TRY_ASSIGN(const std::string owned, value("SELECT @@global.gtid_owned"));
     return !owned.empty();
   }
-  TRY_ASSIGN(const database::Rows rows,
-             session_->query("SHOW GLOBAL STATUS LIKE 'Ongoing_anonymous_transaction_count'", 2));
-  return !rows.empty() && rows[0][1] != "0";
+  TRY_ASSIGN(const int64_t committing, status_sum(kCommittingCount));
+  return committing > 0;
 }
 
-Status Server::await_commits(int64_t limit_ms) {
+Result<int64_t> Server::status_sum(std::string_view pattern) {
+  TRY_ASSIGN(const database::Rows rows,
+             session_->query(fmt::format("SHOW GLOBAL STATUS LIKE '{}'", pattern), 2));
+  int64_t sum = 0;
+  for (const auto& row : rows) sum += parse_integer(row[1], 0, INT64_MAX / 4).value_or(0);
+  return sum;
+}
+
+Result<bool> Server::await_commits(int64_t limit_ms) {
+  // These count a transaction when it enters the log. Commits end in the order of the log.
+  constexpr std::string_view kLoggedCounts = "Binlog%cache_use";
+  TRY_ASSIGN(const int64_t logged_before, status_sum(kLoggedCounts));
   for (int64_t waited_ms = 0; waited_ms < limit_ms; ++waited_ms) {
     TRY_ASSIGN(const bool is_busy, is_committing());
-    if (!is_busy) break;
+    if (!is_busy) return true;
     context_.sleep(1);
   }
-  return {};
+  TRY_ASSIGN(const int64_t logged, status_sum(kLoggedCounts));
+  TRY_ASSIGN(const int64_t committing, status_sum(kCommittingCount));
+  return logged - logged_before >= committing;
 }
 
 Result<Position> begin_consistent_read(const Server& server, database::Connection& reader) {

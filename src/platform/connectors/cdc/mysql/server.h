@@ -39,13 +39,15 @@ class Server {
 
   /// MySQL: whether a transaction is in the log that other sessions do not see yet.
   Result<bool> is_committing();
-  /// MySQL: waits for a moment in which none is, but at most `limit_ms`. A server that never has such a moment has
-  /// most likely completed the earlier commits by then.
-  Status await_commits(int64_t limit_ms);
+  /// MySQL: waits for a moment in which none is, but at most `limit_ms`. A busy server may never have such a moment, so
+  /// the result is also true if all transactions that are committing by then have entered the log after the call.
+  Result<bool> await_commits(int64_t limit_ms);
 
  private:
   explicit Server(connect::Context& context) : context_(context) {}
   Result<std::unique_ptr<database::Connection>> log_in() const;
+  /// The sum of the status variables whose names are like `pattern`.
+  Result<int64_t> status_sum(std::string_view pattern);
   Result<std::vector<std::string>> instance_of(database::Connection& session) const;
 
   connect::Context& context_;
