@@ -51,6 +51,9 @@ class ChangeLog {
   /// read yet. Errors: also offset_out_of_range, if the server no longer has the changes, with what to do.
   virtual Status start_at(const serde::Json& offset) = 0;
 
+  /// False if the readers of start_at_end() may also see some later changes.
+  virtual bool is_start_exact() const { return true; }
+
   /// A session for snapshots, with the settings that TableScan::decode() expects. Also runs heartbeat.action.query.
   virtual Result<std::unique_ptr<database::Connection>> open_reader() = 0;
   /// The captured tables that exist now or, in a log that has DDL, at the stream's position. All their changes from

@@ -253,6 +253,11 @@ class CaptureTask final : public connect::SourceTask {
       }
       TRY(context_.store({{known_.to_offset()}}));
       TRY(log_->start_at_end(readers));
+      for (const TableName& table : captured) {
+        // The stream may repeat rows of this snapshot, so a second one has to replace them.
+        if (!log_->is_start_exact() && mode_ != "initial_only" && survey_->is_keyless(table))
+          TRY(recorder_->joined(table));
+      }
       TRY(context_.store({{{partition_, serde::dump_json(snapshot_offset())}}}));
     }
     if (!known_.complete) known_.complete.emplace();

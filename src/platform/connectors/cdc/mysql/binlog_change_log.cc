@@ -69,12 +69,15 @@ class BinlogChangeLog final : public ChangeLog {
     gtids_ = std::move(start.gtids);
     starts_by_gtid_ = gtids_ && !gtids_->empty();
     unix_micros_ = context_.wall_ms() * 1000;
+    is_start_exact_ = start.is_exact;
     if (!start.is_exact && starts_by_gtid_) TRY(locate_start());
     TRY(identify_start());
     // A virtual machine that is restored with its memory goes on in the same file.
     TRY_ASSIGN(lineage_.last, last_transaction_before(*server_, position_));
     return load_catalog({});
   }
+
+  bool is_start_exact() const override { return is_start_exact_; }
 
   Status start_at(const serde::Json& offset) override {
     const std::optional<int64_t> version = serde::integer_member(offset, Catalog::kVersionMember);
@@ -451,6 +454,7 @@ class BinlogChangeLog final : public ChangeLog {
   const int64_t table_wait_seconds_;
   const bool fails_at_cascades_;
   std::optional<int64_t> lock_wait_ms_;
+  bool is_start_exact_ = true;
   Position reader_position_;  // of locate_reader()
 
   // Where a restart would begin. `position_` is in the log of this server, and never inside a transaction.
