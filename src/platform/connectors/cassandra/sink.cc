@@ -2,7 +2,9 @@
 // record. Requests overtake each other; their rising write times decide which one stays.
 #include <list>
 #include <nlohmann/json.hpp>
+#include <set>
 
+#include "base/strings/text.h"
 #include "platform/connectors/cassandra/cassandra.h"
 #include "platform/connectors/cassandra/evidence.h"
 #include "platform/connectors/cassandra/table.h"
@@ -36,7 +38,12 @@ class Sink final : public connect::SinkTask {
   Status put(std::span<const connect::Record> records) override {
     TRY(inspected_);
     std::vector<Write> writes;
+    std::set<const client::TopicPartition*> partitions;
     for (const connect::Record& record : records) {
+      // The note has the latest write time of the partition, because an earlier worker's clock may have been ahead.
+      if (partitions.insert(record.origin.where).second)
+        time_us_ = std::max(time_us_,
+                            parse_integer(context_.note(*record.origin.where), 0, INT64_MAX / 2).value_or(0));
       writes.clear();
       if (const Status made = add_writes(record, writes); !made.ok()) {
         TRY(failed(record, made.error()));
@@ -50,6 +57,8 @@ class Sink final : public connect::SinkTask {
     }
     while (is_waiting()) TRY(take_answer());
     for (const auto& [record, why] : std::exchange(refused_, {})) TRY(context_.reject(*record, why));
+    for (const client::TopicPartition* where : partitions)
+      context_.set_note(*where, std::to_string(time_us_));
     return {};
   }
 
