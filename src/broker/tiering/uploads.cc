@@ -16,7 +16,8 @@ namespace {
 constexpr int64_t kUploadBackoffMsMax = 30'000;
 // Shorter failures are normal when leaders or the controller change.
 constexpr int64_t kUploadProblemAfterMs = 5'000;
-constexpr int64_t kCutWantedMs = 10'000;  // after the last request of a cut
+constexpr int64_t kCutWantedMs = 10'000;   // after the last request of a cut
+constexpr int64_t kCutPatienceMs = 1'500;  // longer than the caches keep an error
 constexpr size_t kCutsOfPartitionMax = 1'000;
 constexpr int64_t kRefreshRetryMs = 60'000;
 
@@ -196,7 +197,7 @@ Result<tier::CutPosition> Uploads::position_of(Led& led, uint64_t cut) const {
     led.holds[cut] = {{offsets.log_start, {offsets.last_stable, end, last_epoch, led.epoch}},
                       offsets.local_start,
                       led.partition->config()->log.compact_policy ? offsets.last_stable : Offset(0),
-                      false,
+                      std::nullopt,
                       env_.clock->now().mono_ms + kCutWantedMs};
     apply_holds(led, Offset(0));
   }
@@ -215,13 +216,13 @@ Result<tier::CutPosition> Uploads::position_of(Led& led, uint64_t cut) const {
 tier::CutMessage Uploads::hurry(uint64_t cut, const tier::CutPositions& positions) {
   catch_up();
   tier::CutMessage reply{tier::CutMessage::Step::upload};
-  TieredTopic wanted, released;
+  TieredTopic wanted, unused;
   for (const auto& [key, led] : led_) {
     const auto position = positions.find(key);
     if (position == positions.end()) {
       if (led->holds.erase(cut) == 0) continue;
       apply_holds(*led, Offset(0));
-      look(led, released);
+      look(led, unused);
       continue;
     }
     const Result<Progress> before = progress_of(*led);
@@ -231,12 +232,15 @@ tier::CutMessage Uploads::hurry(uint64_t cut, const tier::CutPositions& position
     Hold& hold =
         led->holds.try_emplace(cut, Hold{{}, before->offsets.local_start, compactable_end}).first->second;
     hold.position = position->second;
-    hold.is_requested = true;
+    // The store may be back, so a cut gets attempts of its own, and fails only by those.
+    if (!hold.requested_ms) hold.requested_ms = env_.clock->now().mono_ms;
+    const bool has_failed_since = led->failed_ms >= *hold.requested_ms + kCutPatienceMs;
+    if (!has_failed_since) led->retry_at_ms = 0;
     hold.until_ms = env_.clock->now().mono_ms + kCutWantedMs;
     const Offset missing_end = std::min(before->offsets.local_start, hold.position.cut.end);
     if (hold.position.start < missing_end && (before->must_replace || before->state.end < missing_end))
       reply.positions.insert(*position);
-    look(led, wanted);
+    look(led, has_failed_since ? wanted : unused);
   }
   start_next();
   reply.problem = wanted.problem;
@@ -388,7 +392,7 @@ void Uploads::note_due_records(Led& led, const Progress& progress) const {
                        now_ms - led.stable_since_ms >= config->log.retention_ms;
   const bool is_awaited = std::ranges::any_of(led.holds, [&](const auto& entry) {
     const Offset end = entry.second.position.cut.end;
-    return entry.second.is_requested && backlog.from < end && end <= stable_end;
+    return entry.second.requested_ms && backlog.from < end && end <= stable_end;
   });
   if (backlog.has_closed_segment || backlog.estimated_bytes >= config_.tier_sizes.piece_bytes || is_idle ||
       is_awaited || now_ms - *led.waiting_since_ms >= upload_interval_ms_) {

@@ -71,7 +71,7 @@ class Uploads {
     tier::CutPosition position;  // as first noted, and then as requested
     Offset local_start{0};       // when the hold began
     Offset compactable_end{0};
-    bool is_requested = false;
+    std::optional<int64_t> requested_ms{};  // when the cut first asked for the upload
     int64_t until_ms = 0;
   };
 

@@ -728,6 +728,24 @@ def test_a_failure_at_the_start_does_not_fail_a_backup_before_the_next_step(fold
 
 
 @pytest.mark.tiering
+def test_a_point_succeeds_as_soon_as_a_failed_upload_can(folder):
+    with backed_up(folder, t={}) as broker:
+        write(broker.servers, "t", 1)
+        broker.rows("backup", "now")
+        (manifest,) = broker.objects("manifest")
+        away = manifest.rename(folder / "away")
+        manifest.mkdir()  # which cannot be read, but is not missing
+        broker.restart()
+        write(broker.servers, "t", 1)
+        eventually(lambda: "t-0 cannot be uploaded" in broker.get("/health")[1], 30)
+        assert "t-0 cannot be uploaded" in broker.tool("backup", "now").stderr
+        time.sleep(10)  # the pauses between the attempts grow to several seconds
+        manifest.rmdir()
+        away.rename(manifest)
+        broker.rows("backup", "now")
+
+
+@pytest.mark.tiering
 def test_a_missing_restore_point_is_an_error_with_advice(folder):
     with backed_up(folder, t={}) as broker:
         broker.rows("backup", "now")
