@@ -70,6 +70,8 @@ void TargetWatch::note(std::span<const Record> records) {
 Status TargetWatch::look(SinkTask& task, bool has_pending, bool is_last) {
   const bool takes_all = !is_last && context_.mono_ms() >= all_due_ms_;
   if (!is_last && !takes_all && context_.mono_ms() < written_due_ms_) return {};
+  // The first write after a quiet time gets a look at once. A stop may cancel the last look.
+  const bool has_written = std::ranges::any_of(parts_, [](const auto& entry) { return entry.second; });
   for (auto& [part, was_written] : parts_) {
     if (!was_written && !takes_all) continue;
     const Status looked = look_at(task, part, was_written);
@@ -84,7 +86,7 @@ Status TargetWatch::look(SinkTask& task, bool has_pending, bool is_last) {
                             looked.error().message);
     if (is_transient(looked.error())) break;
   }
-  written_due_ms_ = context_.mono_ms() + interval_ms_;
+  if (has_written) written_due_ms_ = context_.mono_ms() + interval_ms_;
   if (takes_all) all_due_ms_ = context_.mono_ms() + kIdleLookFactor * interval_ms_;
   return {};
 }
