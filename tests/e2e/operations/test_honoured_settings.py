@@ -56,7 +56,22 @@ def test_unsupported_values_stop_the_start(folder, setting):
     assert broker.process.poll() == 2 and setting.split("=")[0] in broker.log()
 
 
-@pytest.mark.settings("remote.log.storage.system.enable=False", "log.message.timestamp.difference.max.ms=9223372036854775807")
+@pytest.mark.settings(
+    "remote.log.storage.system.enable=False",
+    "log.message.timestamp.difference.max.ms=9223372036854775807",
+    "group.coordinator.background.threads=2",
+    "add.partitions.to.txn.retry.backoff.ms=20",
+    "add.partitions.to.txn.retry.backoff.max.ms=100",
+    "follower.fetch.last.tiered.offset.enable=false",
+    "share.coordinator.cached.buffer.max.bytes=1048588",
+    "max.decompressed.message.bytes=2147483639",
+    "log.remote.copy.lag.ms=0",
+    "log.remote.copy.lag.bytes=-1",
+    "group.streams.assignors=sticky",
+    "group.streams.rack.aware.assignment.tags=",
+    "sasl.oauthbearer.allow.unverified.audience=false",
+    "sasl.oauthbearer.allow.unverified.issuer=false",
+)
 def test_defaults_of_unsupported_keys_are_accepted(broker):
     assert "without effect" in broker.log()
 
