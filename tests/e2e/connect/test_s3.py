@@ -14,7 +14,7 @@ import fastavro
 import pytest
 
 from lib.harness import assert_becomes, eventually
-from lib.pipelines.sinks import decimal_of, enveloped, field, lines_of, logical, struct
+from lib.pipelines.sinks import avro_record, decimal_of, enveloped, field, lines_of, logical, struct
 from lib.targets.object_stores import KEY, SECRET, SecureMinIO
 
 pytestmark = [pytest.mark.object_stores, pytest.mark.clients("object-stores")]
@@ -62,6 +62,17 @@ def test_a_large_object_is_uploaded_in_parts(sink, bucket):
     sink.produce(values[-1:])
     assert await_objects(bucket, 1) == {"topics/t/partition=0/t+0+0000000000.bin": b"\t".join([*values, b""])}
     assert_becomes(bucket.open_uploads, [], f"the upload {abandoned} of the killed task is aborted", 10)
+
+
+def test_the_end_of_a_parquet_object_is_cut_into_equal_parts(sink, bucket):
+    """Cloudflare's R2 rejects an upload whose parts differ in size, or whose last part is the largest."""
+    converter = sink.produce_avro(avro_record("Row", data="bytes"), [{"data": random.randbytes(500_000)} for _ in range(120)])
+    sink.create(bucket.settings, converter, {"format.class": "parquet", "flush.size": 120})
+    sink.await_committed(120)
+    ((name, content),) = bucket.objects().items()
+    whole, rest = divmod(len(content), 25 << 20)
+    sizes = [len(bucket.call("GET", name, {"partNumber": number + 1})) for number in range(whole + 1)]
+    assert whole == 2 and sizes == [25 << 20, 25 << 20, rest]
 
 
 @ON_ALL
