@@ -641,7 +641,7 @@ constexpr OptionDef kListedOptions[] = {
      .default_value = "67108864",
      .doc = "Size of each of the two journal files of a data directory; 0 for no journal. Records "
             "that need a sync are also written to the journal, and one write to it makes the records of "
-            "all partitions durable.",
+            "all partitions durable. Under heavy load a file grows to three times this size.",
      .min = 0,
      .max = 536870912},
     {.name = "log.level",

@@ -19,7 +19,8 @@ class DiskPace {
     sample_.bytes += bytes;
     sample_.took_ns += took_ns;
     if (sample_.took_ns < kSampleNs) return;
-    if (sample_.is_slow()) slow_until_ns_.store(now_ns + kVerdictNs, std::memory_order_relaxed);
+    slow_samples_ = sample_.is_slow() ? std::min(slow_samples_ + 1, kSlowSamples) : 0;
+    if (slow_samples_ == kSlowSamples) slow_until_ns_.store(now_ns + kVerdictNs, std::memory_order_relaxed);
     sample_ = {};
   }
   bool is_slow(int64_t now_ns) const { return now_ns < slow_until_ns_.load(std::memory_order_relaxed); }
@@ -36,6 +37,8 @@ class DiskPace {
 
  private:
   static constexpr int64_t kSampleNs = 200'000'000;
+  // So many in a row. A fast disk can stall for the length of one.
+  static constexpr int kSlowSamples = 3;
   // A slow disk gets few large writes to the journal, so the verdict ends by itself, and is then made again.
   static constexpr int64_t kVerdictNs = 60'000'000'000;
   static constexpr int64_t kMeanSyncBytes = 30 << 10;
@@ -66,6 +69,7 @@ class DiskPace {
   }
 
   Sample sample_;
+  int slow_samples_ = 0;
   std::atomic<int64_t> slow_until_ns_{INT64_MIN};
   std::atomic<int64_t> credit_{0};
 };

@@ -11,6 +11,11 @@ namespace {
 constexpr int64_t kRetryMs = 10'000;
 // The journal is not used if the directory has less free space than this number of journal files.
 constexpr uint64_t kRoomForFiles = 8;
+// A full file stays in use while the other one is being emptied, and until it has this age, because emptying a file syncs
+// all its partitions. But it grows only to a multiple of its size, and a start must be able to read it.
+constexpr int64_t kFileAgeMinNs = 2'000'000'000;
+constexpr uint64_t kGrowthMax = 3;
+constexpr uint64_t kGrownBytesMax = 512u << 20;
 // The most record bytes in one write; further requests wait for the next.
 constexpr uint64_t kRoundBytes = 8u << 20;
 // So many partitions of a full file are synced at once. The file system then commits their metadata together.
@@ -112,15 +117,24 @@ void SharedSync::run_round(Round& round) {
   available_.store(false, std::memory_order_relaxed);
 }
 
+bool SharedSync::needs_next_file() const {
+  const log::JournalFile* journal = files_[current_].journal.get();
+  if (journal == nullptr ||
+      journal->size_bytes() >= std::min(kGrowthMax * options_.file_bytes, kGrownBytesMax))
+    return true;
+  return journal->size_bytes() >= options_.file_bytes && !emptying_ &&
+         env_.clock->mono_ns() - current_since_ns_ >= kFileAgeMinNs;
+}
+
 Status SharedSync::write(Round& round) {
-  if (const log::JournalFile* now = files_[current_].journal.get();
-      now == nullptr || now->size_bytes() >= options_.file_bytes) {
+  if (needs_next_file()) {
     if (emptying_) {
       round.refused = true;
       available_.store(false, std::memory_order_relaxed);  // until the other file is emptied
       return {};
     }
     TRY(next_file(*round.requests.front().loop));
+    current_since_ns_ = env_.clock->mono_ns();
   }
   File& file = files_[current_];
   {
@@ -147,7 +161,11 @@ Status SharedSync::write(Round& round) {
   TRY(judge(file.journal->commit()));
   const int64_t now_ns = env_.clock->mono_ns();
   const int64_t disk_ns = now_ns - begun_ns - kTimeSliceNs - kWakeUpsOfWrite * round.waited_ns;
+  const bool was_slow = pace_.is_slow(now_ns);
   pace_.note_write(file.journal->size_bytes() - bytes_before, std::max<int64_t>(disk_ns, 0), now_ns);
+  if (!was_slow && pace_.is_slow(now_ns))
+    env_.trace.debug("{}: the disk's bytes per second are the limit, so larger syncs bypass the journal",
+                     directory_);
   return {};
 }
 

@@ -35,7 +35,7 @@ namespace millrace::partition {
 class SharedSync final : public std::enable_shared_from_this<SharedSync> {
  public:
   struct Options {
-    /// Size at which a journal file is full; 0: no journal is used.
+    /// Size at which a journal file is full, although it may grow further; 0: no journal is used.
     uint64_t file_bytes = 64u << 20;
     /// More is faster to sync in the segment itself.
     uint64_t sync_bytes_max = 128u << 10;
@@ -102,6 +102,7 @@ class SharedSync final : public std::enable_shared_from_this<SharedSync> {
   void settle_next(const std::shared_ptr<Emptying>& emptying, io::Loop& loop);
   void reset_soon(size_t full, io::Loop& loop);
   // With file_mutex_ held:
+  bool needs_next_file() const;
   Status write(Round& round);
   Status next_file(io::Loop& loop);
   void empty(size_t full, io::Loop& loop);
@@ -116,7 +117,8 @@ class SharedSync final : public std::enable_shared_from_this<SharedSync> {
 
   // Held during writes, so taken only where blocking is allowed. Taken before mutex_.
   std::mutex file_mutex_;
-  size_t current_ = 0;      // guarded by file_mutex_, like the next three
+  size_t current_ = 0;  // guarded by file_mutex_, like the next four
+  int64_t current_since_ns_ = 0;
   uint64_t last_life_ = 0;  // the greatest log::JournalFile::life() so far
   bool failed_ = false;
   bool emptying_ = false;  // the other file is full, and not all of its records are synced in their own files

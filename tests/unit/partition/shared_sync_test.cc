@@ -117,6 +117,17 @@ TEST_CASE("disk pace: only large and long writes show that the bytes per second 
   CHECK_FALSE(pace.is_slow(now_ns + 60'000 * kMs));
 }
 
+TEST_CASE("disk pace: the stalls of a fast disk do not make it slow", "[shared]") {
+  constexpr int64_t kMs = 1'000'000;
+  DiskPace pace;
+  int64_t now_ns = 0;
+  for (int stall = 0; stall < 10; ++stall) {
+    pace.note_write(400'000, 500 * kMs, now_ns += 500 * kMs);
+    CHECK_FALSE(pace.is_slow(now_ns));
+    for (int write = 0; write < 200; ++write) pace.note_write(400'000, kMs, now_ns += kMs);
+  }
+}
+
 TEST_CASE("disk pace: small syncs go to their segments while the average stays large", "[shared]") {
   DiskPace pace;
   CHECK_FALSE(pace.admit_to_segment(16'384));
@@ -136,8 +147,10 @@ TEST_CASE("shared sync: a slow disk leaves it only the small syncs", "[shared]")
     if (op == test::DiskOp::sync && path.ends_with("record-journal-0")) r.clock.advance(300);
     return ErrorCode::none;
   };
-  r.write("a-0", std::string(100'000, 't'));
-  r.run_all();
+  for (int sample = 0; sample < 3; ++sample) {
+    r.write("a-0", std::string(100'000, 't'));
+    r.run_all();
+  }
   CHECK_FALSE(r.shared->takes(64'000));
   CHECK(r.shared->takes(4'000));
 }
@@ -171,9 +184,34 @@ TEST_CASE("shared sync: who is closed waits no more", "[shared]") {
   CHECK(r.take() == Words{"a-0 failed", "a-1 ok"});
 }
 
+TEST_CASE("shared sync: a full file grows while it is young, or while the other is not empty", "[shared]") {
+  SharedRig r(1'000);
+  const auto write = [&](const std::string& partition) {
+    r.write(partition, std::string(1'000, 't'));
+    r.run_all();
+    return r.take();
+  };
+  r.stuck.insert("a-1");
+  CHECK(write("a-0") == Words{"a-0 ok"});
+  CHECK(write("a-0") == Words{"a-0 ok"});
+  CHECK(r.settled.empty());
+  r.clock.advance(2'000);
+  CHECK(write("a-1") == Words{"a-1 ok"});
+  CHECK(r.settled == Words{"a-0"});
+  r.clock.advance(2'000);
+  CHECK(write("a-2") == Words{"a-2 ok"});
+  r.clock.advance(2'000);
+  CHECK(write("a-2") == Words{"a-2 ok"});
+  CHECK(write("a-2") == Words{"a-2 ok"});
+  CHECK(write("a-2") == Words{"a-2 alone"});
+  r.files.crash();
+  REQUIRE(log::complete_segments(r.files, kRoot).ok());
+  CHECK(r.content("a-2").size() == 3'000);
+}
+
 TEST_CASE("shared sync: a full file is emptied when its partitions are on disk", "[shared]") {
   SharedRig r(64);
-  const std::string text(80, 't');
+  const std::string text(200, 't');
   r.write("a-0", text);  // full at once
   r.run_all();
   r.write("a-1", text);  // into the other file
@@ -231,7 +269,7 @@ TEST_CASE("shared sync: without room everybody goes his own way, for a while", "
 
 TEST_CASE("shared sync: a file that finds no room for its new life tries again", "[shared]") {
   SharedRig r(64);
-  const std::string text(80, 't');
+  const std::string text(200, 't');
   r.write("a-0", text);
   r.run_all();
   r.files.fault = [](test::DiskOp op, const std::string& path) {
