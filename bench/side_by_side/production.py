@@ -12,7 +12,7 @@ import statistics
 import subprocess
 import time
 
-from . import systems, workloads
+from . import nats, systems, workloads
 
 USER, PASSWORD = "bench", "only-for-the-benchmark"
 PRODUCERS = "-k 12 -d 5 --idempotent --compression lz4 --value-size 1024 --batch-bytes 32768 --partitions-per-request 4"
@@ -100,6 +100,10 @@ def warm_up(bench, system):
 
 
 def load(bench, system, row):
+    if isinstance(system, nats.Nats):
+        for _, warmup_s, _, seconds in bench.windows(system, row):
+            sample = system.load(warmup_s, seconds)
+        return sample
     arguments, options = [*row.arguments, "--group", bench.new_topic(row)], row.options
     if options.get("at_half"):
         if not bench.o.rate:
@@ -131,6 +135,8 @@ def measure(bench, wanted, kinds):
         type(kind.__name__, (Secured, kind), {})(o.folder / f"{kind.name}-production", o.base_port + 20 * i, 3)
         for i, kind in enumerate(kinds)
     ]
+    if o.nats:
+        everyone.append(nats.Nats(o.folder / "nats-production", o.base_port + 20 * len(kinds), 3))
     try:
         best = max((warm_up(bench, system) for system in everyone if isinstance(system, systems.Kafka)), default=0)
         o.rate = o.rate or round(best / 2)
@@ -143,6 +149,8 @@ def measure(bench, wanted, kinds):
                     system.set_up()
                 # The rows about latency come first, because the others leave the machine much to clean up.
                 for row in sorted(wanted, key=lambda row: "at_half" not in row.options):
+                    if isinstance(system, nats.Nats) and row.id != "production/defaults":
+                        continue
                     print(f"{row.id}:", flush=True)
                     bench.measure(row, system, r, position)
                 (system.pause if is_kafka else system.stop)()
