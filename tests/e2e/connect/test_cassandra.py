@@ -6,6 +6,7 @@ import time
 
 import pytest
 
+from lib.faults.shimmed import WrongClock
 from lib.harness import free_ports, poll_until
 from lib.pipelines.sinks import MICROS, MICROS_VALUE, decimal_of, enveloped, field, logical, struct
 from lib.targets.cassandra import Cassandra
@@ -231,3 +232,15 @@ def test_a_table_that_has_gone_back_stops_the_sink(server, sink, change, words):
     sink.set_offset(0)
     sink.await_committed(2)
     assert table.rows() == [("a", 1), ("b", 2)]
+
+
+def test_a_worker_whose_clock_is_behind_loses_no_change(server, sink, folder):
+    table, clock = Table(server, n="int"), WrongClock(folder)
+    sink.produce([{"n": 1}], keys=["a"])
+    sink.create(table.settings())
+    sink.await_committed(1)
+    clock.set(days_ahead=-1)
+    sink.kill_and_start(**clock.environment)
+    sink.produce([{"n": 2}], keys=["a"])
+    sink.await_committed(2)
+    assert [tuple(row) for row in table.rows("n")] == [(2,)]

@@ -131,7 +131,7 @@ def test_protobuf_keeps_a_null(platform, folder):
 
 
 @pytest.mark.builds("millrace-connect-probe")
-def test_protobuf_drops_no_microsecond(platform):
+def test_protobuf_drops_no_digit_of_a_time(platform):
     url, order = platform.registry.url, order_class()(id=1)
     order.at.FromMicroseconds(1_700_000_000_123_456)
     data = ProtobufSerializer(type(order), SchemaRegistryClient({"url": url}))(order, THEIRS)
@@ -139,6 +139,14 @@ def test_protobuf_drops_no_microsecond(platform):
     assert "1700000000123456" in str(probe(url, "ProtobufConverter", "read", data, time_precision_mode="microseconds"))
     cut = str(probe(url, "ProtobufConverter", "read", data, time_precision_mode="truncate"))
     assert "1700000000123" in cut and "1700000000123456" not in cut
+
+    order.at.FromNanoseconds(1_700_000_000_123_000_789)
+    data = ProtobufSerializer(type(order), SchemaRegistryClient({"url": url}))(order, THEIRS)
+    for mode in "connect", "microseconds":
+        assert "nanoseconds" in str(probe(url, "ProtobufConverter", "read", data, time_precision_mode=mode))
+    assert "1700000000123000" in str(
+        probe(url, "ProtobufConverter", "read", data, time_precision_mode="truncate_to_microseconds")
+    )
 
 
 def test_avro_in_a_worker(platform, folder):

@@ -4,6 +4,7 @@ import base64
 import contextlib
 import http.server
 import itertools
+import shutil
 import ssl
 import threading
 
@@ -14,7 +15,7 @@ from lib.clients.disk_client import delete_topic
 from lib.harness import assert_becomes, free_ports
 from lib.pipelines.sinks import MICROS, MICROS_VALUE, decimal_of, enveloped, field, logical, struct
 from lib.targets.scripted import Proxy
-from lib.targets.search_servers import SERVERS, OpenSearch
+from lib.targets.search_servers import SERVERS, Elasticsearch, OpenSearch
 
 pytestmark = [pytest.mark.search, pytest.mark.clients("opensearch", "elasticsearch")]
 WITH_SCHEMAS = {"value.converter.schemas.enable": "true"}
@@ -328,3 +329,42 @@ def test_a_recreated_index_stops_the_sink(sink, server, index, is_stopped):
     assert f"the index {index} was" in sink.await_lost_target()
     sink.set_offset(0)
     await_documents(server, index, {"a": {"n": 0}, "b": {"n": 1}})
+
+
+def test_restored_disks_stop_the_sink(sink, folder):
+    with Elasticsearch(folder) as own:
+        sink.produce([{"n": 0}], keys=["a"])
+        sink.create(own.settings)
+        sink.await_committed(1)
+        with sink.stopped():
+            own.kill()
+            shutil.copytree(own.folder / "data", folder / "disks")
+            own.start()
+            sink.produce([{"n": 1}], keys=["b"])
+        sink.await_committed(2)
+        with sink.stopped():
+            own.kill()
+            shutil.rmtree(own.folder / "data")
+            (folder / "disks").rename(own.folder / "data")
+            own.start()
+            sink.produce([{"n": 2}], keys=["c"])
+        assert "the cluster was restored" in sink.await_lost_target()
+        sink.set_offset(1)
+        await_documents(own, "t", {"a": {"n": 0}, "b": {"n": 1}, "c": {"n": 2}})
+
+
+def test_with_an_index_for_each_day_only_the_latest_must_stay(sink, server, index):
+    def delete(day):
+        with sink.stopped():
+            server.call("DELETE", f"/{index}-{day}")
+
+    sink.produce([{"n": 0}], keys=["a"], timestamps=[1_767_225_600_000])
+    sink.create(server.settings, {"transforms": "day", "transforms.day.type": "TimestampRouter"})
+    sink.await_committed(1)
+    sink.produce([{"n": 1}], keys=["b"], timestamps=[1_767_312_000_000])
+    sink.await_committed(2)
+    delete("20260101")
+    sink.produce([{"n": 2}], keys=["c"], timestamps=[1_767_312_000_000])
+    sink.await_committed(3)
+    delete("20260102")
+    assert f"the index {index}-20260102 was deleted" in sink.await_lost_target()

@@ -33,6 +33,11 @@ TEST_CASE("a label of an enum may be added, but not renamed") {
   CHECK(column_change("id:1:5:t:t:,v:2:5:f:f:7.", "id:1:5:t:t:,v:2:5:f:f:8.") == ColumnChange::values);
 }
 
+TEST_CASE("the attributes of a composite type count once they are known") {
+  CHECK(column_change("id:1:5:t:t:,v:2:5:f:f:", "id:1:5:t:t::,v:2:5:f:f::7") == ColumnChange::none);
+  CHECK(column_change("id:1:5:t:t::,v:2:5:f:f::7", "id:1:5:t:t::,v:2:5:f:f::8") == ColumnChange::values);
+}
+
 TEST_CASE("a dropped name and a dropped key are remembered until they return") {
   ColumnVersions between = ColumnVersions::parse("id:1:5:f:t:,k:2:5:f:t:");
   between.keep_dropped(ColumnVersions::parse("id:1:5:t:t:,k:2:5:f:t:,v:3:5:f:f:"));

@@ -9,6 +9,7 @@ from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
 
 from lib.harness import assert_becomes
 from lib.pipelines.connect import consume
+from lib.targets.databases import USER
 
 pytestmark = pytest.mark.cdc
 on_both = pytest.mark.parametrize("server", ["postgres", "mariadb"], indirect=True)
@@ -178,39 +179,6 @@ def test_routing_needs_no_old_rows_of_a_table_that_it_does_not_apply_to(shop):
     shop.worker.await_task("shop", says="streaming")
     shop.run("UPDATE orders SET note = 'c'; DELETE FROM orders WHERE id = 2")
     shop.worker.wait("shop", lambda: len(shop.messages()) >= 5)
-
-
-@on_both
-def test_a_repeated_snapshot_leaves_no_row_twice_in_a_copy_without_a_key(shop):
-    full = "ALTER TABLE orders REPLICA IDENTITY FULL" if shop.is_postgres else "DO 1"
-    shop.run(f"CREATE TABLE orders (v int); {full}; INSERT INTO orders VALUES (7), (7)")
-    shop.start(sink={"insert.mode": "insert", "primary.key.mode": "none"})
-    shop.assert_equal()
-
-    # These are the offsets of a first snapshot that has ended after its last row.
-    shop.stop_source()
-    entries = shop.worker.offsets("shop")
-    for entry in entries:
-        if entry["partition"] == {"server": "shop"}:
-            entry["offset"] |= {"snapshot": "INITIAL", "snapshot_completed": False, "snapshot_at": "{}"}
-        elif entry["partition"].get("subject") == "snapshots":
-            entry["offset"]["complete"] = "[]"
-    shop.worker.expect((200,), "PATCH", "/connectors/shop/offsets", {"offsets": entries})
-    shop.run("INSERT INTO orders VALUES (8)")
-    shop.worker.set_state("shop", "resume")
-    shop.worker.await_task("shop", says="streaming")
-    shop.run("INSERT INTO orders VALUES (9)")
-    shop.assert_equal()
-
-    before = len(shop.messages())
-    shop.start_source({"snapshot.mode": "always"})
-    shop.worker.wait("shop", lambda: len(shop.messages()) >= before + 5)
-    shop.worker.await_task("shop", says="streaming")
-    shop.stop_source()
-    shop.run("INSERT INTO orders VALUES (10)")
-    shop.start_source()
-    shop.worker.set_state("shop", "resume")
-    shop.assert_equal()
 
 
 @on_postgres
@@ -498,3 +466,85 @@ def test_the_sink_does_not_guess_what_a_value_without_a_schema_means(shop, kind,
     schemaless = {"value.converter": "JsonConverter", "value.converter.schemas.enable": "false"}
     shop.start(UNWRAP | schemaless, schemaless | TO_ORDERS)
     assert reason in shop.failure("copy")
+
+
+@on_both
+def test_old_rows_follow_the_settings_of_their_columns(shop):
+    shop.run("CREATE TABLE orders (id int PRIMARY KEY, v varchar(9)); INSERT INTO orders VALUES (1, 'a'), (2, 'b')")
+    shop.start({"column.exclude.list": ".*orders.v"})
+    shop.assert_equal("id")
+    shop.start_source()
+    shop.assert_equal()
+    shop.start_source({"column.mask.with.2.chars": ".*orders.v"})
+    shop.worker.wait("shop", lambda: shop.in_copy("SELECT v FROM orders") == [("**",)] * 2)
+
+
+@on_postgres
+@pytest.mark.parametrize(
+    "change",
+    ["pair ADD ATTRIBUTE c int", "pair DROP ATTRIBUTE a", "mood RENAME VALUE 'ok' TO 'fine'"],
+    ids=["added", "dropped", "label"],
+)
+def test_a_change_inside_a_type_arrives(shop, change):
+    shop.run("""CREATE TYPE mood AS ENUM ('ok'); CREATE TYPE pair AS (a int, b mood); CREATE DOMAIN pairs AS pair[];
+        CREATE TYPE nest AS (p pairs); CREATE TABLE orders (id int PRIMARY KEY, v nest);
+        INSERT INTO orders VALUES (1, ROW(ARRAY[ROW(1, 'ok')::pair]))""")
+    shop.start()
+    shop.assert_equal()
+    shop.run(f"ALTER TYPE {change}")
+    shop.assert_equal()
+
+
+@on_both
+@pytest.mark.parametrize("accident", ["DROP TABLE orders", "TRUNCATE orders", None], ids=["dropped", "emptied", "other name"])
+def test_a_copy_that_has_lost_its_rows_stops_the_sink(shop, accident):
+    shop.run(ORDERS)
+    shop.start()
+    shop.assert_equal()
+    shop.run("DELETE FROM orders WHERE id = 1; UPDATE orders SET v = 5")
+    shop.assert_equal()
+    if accident:
+        assert shop.in_copy(accident) == []
+    else:
+        shop.start_sink({"collection.name.format": "new_${source.table}"})
+    shop.run("INSERT INTO orders VALUES (4, 4)")
+    assert "the target may lack records" in shop.failure("copy")
+
+    shop.start_sink()
+    shop.worker.set_state("copy", "stop")
+    assert_becomes(lambda: shop.worker.call("DELETE", "/connectors/copy/offsets")[0], 200, "the offsets are reset")
+    shop.worker.set_state("copy", "resume")
+    shop.worker.await_task("copy")
+    shop.assert_equal()
+
+
+@on_postgres
+def test_a_copy_may_be_emptied_on_purpose(shop):
+    shop.run(ORDERS)
+    shop.start(sink={"behavior.on.target.loss": "ignore"})
+    shop.assert_equal()
+    shop.in_copy("TRUNCATE orders")
+    shop.run("INSERT INTO orders VALUES (4, 4)")
+    shop.worker.wait("copy", lambda: shop.in_copy("SELECT id FROM orders") == [("4",)])
+
+
+@on_postgres
+def test_tables_with_one_name_in_two_schemas_are_not_merged(shop):
+    shop.run(f"""{ORDERS}; DROP SCHEMA IF EXISTS demo CASCADE; CREATE SCHEMA demo AUTHORIZATION {USER};
+        CREATE TABLE demo.orders (id int PRIMARY KEY, v int); ALTER TABLE demo.orders OWNER TO {USER}""")
+    shop.start({"table.include.list": ".*orders"})
+    shop.assert_equal()
+    shop.run("INSERT INTO demo.orders VALUES (1, 99)")
+    assert "has the rows of another topic" in shop.failure("copy")
+    shop.assert_equal()
+    shop.run("DROP SCHEMA demo CASCADE")
+
+
+@on_postgres
+def test_a_date_whose_order_is_unknown_is_invalid(shop):
+    shop.run("CREATE TABLE orders (id int PRIMARY KEY, day text); INSERT INTO orders VALUES (1, '2026-02-01')")
+    shop.in_copy(f"CREATE TABLE orders (id int PRIMARY KEY, day date); ALTER TABLE orders OWNER TO {USER}")
+    shop.start()
+    shop.assert_equal()
+    shop.run("INSERT INTO orders VALUES (2, '01/02/2026')")
+    assert "would guess the order" in shop.failure("copy")

@@ -97,3 +97,14 @@ def test_older_rows_stay_hidden_after_the_entry_of_a_dropped_column_is_removed(s
     shop.worker.await_task("shop", says="streaming")
     shop.worker.wait("shop", lambda: any(b'"n":2' in message.value() for message in shop.messages()))
     assert_nothing_has_leaked(shop)
+
+
+def test_the_schema_shows_no_value_of_a_masked_column(shop):
+    kind = "kind" if shop.is_postgres else "enum('secret')"
+    shop.run("CREATE TYPE kind AS ENUM ('secret')" if shop.is_postgres else "DO 1")
+    shop.run(
+        f"CREATE TABLE orders (id int PRIMARY KEY, a varchar(9) DEFAULT 'secret', b {kind}); INSERT INTO orders (id) VALUES (1)"
+    )
+    shop.start_source({"column.mask.with.3.chars": ".*orders.[ab]"})
+    shop.worker.wait("shop", shop.messages)
+    assert_nothing_has_leaked(shop)

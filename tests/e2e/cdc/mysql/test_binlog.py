@@ -236,6 +236,15 @@ def test_the_stream_begins_exactly_where_the_snapshot_of_a_busy_server_ends(capt
         assert counts == list(range(counts[0], int(last) + 1))
 
 
+def test_a_table_without_a_key_is_read_again_after_an_inexact_snapshot(capture):
+    create_counters(capture, 2)
+    capture.run("CREATE TABLE bare (v int); INSERT INTO bare VALUES (1)")
+    with no_quiet_moment(capture, "was not locked", commit_us=1_000_000):
+        capture.start({"snapshot.locking.mode": "none"})
+    expected = ["r", "t", "r"] if capture.server.product == "mysql" else ["r"]
+    capture.wait(lambda: [change[0] for change in capture.changes("bare")] == expected)
+
+
 def test_a_long_query_stalls_neither_the_snapshot_nor_the_application(capture):
     create_counters(capture, 2)
     with capture.server.session() as reader:

@@ -61,12 +61,15 @@ def test_values_that_debezium_changes_or_leaves_out(capture):
     assert row_schema(capture.records("public.t")[1][1])["c1"]["parameters"]["scale"] == "-2"
 
 
-def test_a_generated_column_is_in_both_phases_or_in_neither(capture):
+def test_a_generated_column_is_in_both_phases_or_must_be_excluded(capture):
     capture.run(
         """CREATE TABLE t (id int PRIMARY KEY, twice int GENERATED ALWAYS AS (2 * id) STORED);
         ALTER TABLE t REPLICA IDENTITY FULL; INSERT INTO t VALUES (1)"""
     )
-    capture.start()
+    if not isinstance(capture.server, Postgres18):
+        capture.node.worker.create(capture.name, capture.config())
+        assert "generated column public.t.twice" in capture.node.worker.await_task(capture.name, "FAILED")["trace"]
+    capture.start({} if isinstance(capture.server, Postgres18) else {"column.exclude.list": "public.t.twice"})
     capture.run("INSERT INTO t VALUES (2); UPDATE t SET id = 2 WHERE id = 2")
     twice = (lambda n: {"twice": 2 * n}) if isinstance(capture.server, Postgres18) else (lambda n: {})
     assert capture.changes("t", 3) == [(op, {"id": n} | twice(n)) for op, n in [("r", 1), ("c", 2), ("u", 2)]]

@@ -1,0 +1,44 @@
+"""What only MySQL keeps from the connector: the text of some labels, and which commits other sessions see."""
+
+import json
+
+import pytest
+
+from lib.harness import poll_until
+from lib.pipelines.binlog_capture import MYSQL_8
+from lib.pipelines.connect import produce
+
+pytestmark = pytest.mark.parametrize("server_class", [MYSQL_8], indirect=True)
+
+
+def test_a_label_that_no_row_had_at_the_start_arrives_whole(capture):
+    labels = "('😀', '😁', 'what?') CHARSET utf8mb4"
+    capture.run(f"SET NAMES utf8mb4; CREATE TABLE t (id int PRIMARY KEY, e enum{labels}, s set{labels})")
+    capture.run(f"CREATE TABLE keyed (e enum{labels} PRIMARY KEY)")
+    capture.start()
+    capture.run("INSERT INTO t VALUES (1, 2, 5), (2, 3, 2)")
+    assert capture.changes() == [("c", 1, "😁", "😀,what?"), ("c", 2, "what?", "😁")]
+    capture.stop()
+    capture.run("INSERT INTO keyed VALUES (1); DELETE FROM keyed")
+    capture.resume()
+    assert "which no row has any more" in capture.failure()
+
+
+def test_a_snapshot_waits_for_a_commit_that_is_logged_but_not_visible(capture):
+    capture.run("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1)")
+    capture.start({"signal.enabled.channels": "kafka"})
+    capture.run("""INSTALL PLUGIN rpl_semi_sync_source SONAME 'semisync_source.so';
+        SET GLOBAL rpl_semi_sync_source_timeout = 200000, GLOBAL rpl_semi_sync_source_enabled = 1""")
+    with capture.server.session() as writer:
+        writer.send("UPDATE t SET v = 2")
+        try:
+            capture.wait(lambda: capture.latest() == {(1,): {"id": 1, "v": 2}})
+            signal = json.dumps({"type": "execute-snapshot", "data": {"data-collections": ["demo.t"]}})
+            produce(capture.node.bootstrap, f"{capture.name}-signal", [{"key": capture.name, "value": signal}])
+            capture.wait(lambda: "signal_offset" in capture.offset())
+            assert not poll_until(lambda: len(capture.records("demo.t")) > 2, 3), "the row was read before its commit ended"
+        finally:
+            capture.run("SET GLOBAL rpl_semi_sync_source_enabled = 0")
+        writer.finish()
+    capture.wait(lambda: len(capture.records("demo.t")) > 2)
+    assert capture.latest() == {(1,): {"id": 1, "v": 2}}
