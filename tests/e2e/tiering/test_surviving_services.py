@@ -148,7 +148,7 @@ def test_schemas_are_not_restored_into_a_cluster_that_has_given_out_ids(folder, 
     with Service(folder, "registry", broker.servers) as registry:
         register(registry.start(), "early")
         write(broker.servers, "t", 1)
-    assert broker.tool("topic", "delete", "_schemas", "--yes").returncode == 0
+    assert broker.tool("topic", "delete", "_schemas", "--yes", "--destroy-service-state").returncode == 0
     assert "may remember schema ids" in broker.tool("backup", "restore", "--from", lost.name).stderr
 
 
