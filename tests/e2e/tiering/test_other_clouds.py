@@ -1,13 +1,14 @@
 """Tiered topics and backups in Azure Blob Storage and Google Cloud Storage, on their emulators."""
 
+import shutil
 import subprocess
 
 import pytest
 
 from lib import harness
-from lib.harness import BINARY, Broker, assert_becomes, batch
+from lib.harness import BINARY, Broker, assert_becomes, batch, eventually
 from lib.targets.emulated_clouds import Azurite, FakeGcs
-from lib.tiering import ON_REQUEST, TIERED, await_local_start, in_bucket, read, write
+from lib.tiering import ON_REQUEST, OTHER_COPY, TIERED, await_local_start, in_bucket, read, write
 
 pytestmark = [pytest.mark.clouds, pytest.mark.clients("azurite", "fake-gcs"), pytest.mark.timeout(900)]
 
@@ -62,3 +63,31 @@ def test_the_objects_of_a_deleted_topic_are_collected_from_several_pages(folder,
             bucket.touch(f"{prefix}/-{n}.txt")
         tool(broker, "topic", "delete", "t", "--yes")
         assert_becomes(lambda: [name for name in bucket.names() if name.endswith(".piece")], [], "the pieces", 90)
+
+
+def test_a_branch_survives_a_second_copy_and_the_collection_of_its_source(folder, bucket):
+    def objects(kind):
+        return [name for name in bucket.names() if name.endswith(kind)]
+
+    settings = [*in_bucket(bucket), ON_REQUEST, "backup.retention.ms=0"]
+    with Broker(folder, settings=settings).start() as broker, Broker(folder, "staging", settings=settings) as staging:
+        servers = f"127.0.0.1:{broker.port}"
+        assert broker.connect().create_topic("t", configs=TIERED) == 0
+        values = write(servers, "t", 100)
+        await_local_start(broker, "t", 100)
+        tool(broker, "topic", "branch", "t", "b")
+        tool(broker, "backup", "now")
+        broker.kill()
+        shutil.copytree(broker.directory, staging.directory)
+        for node in broker, staging:
+            node.start()
+        eventually(lambda: OTHER_COPY in broker.get("/health")[1] and OTHER_COPY in staging.get("/health")[1], 60, 0.2)
+        tool(staging, "topic", "delete", "b", "--yes")
+        tool(staging, "backup", "now")
+        staging.kill()
+
+        for command in "backup take-over --yes", "topic delete t --yes", "backup now":
+            tool(broker, *command.split())
+        assert_becomes(lambda: len(objects(".point")), 1, "the restore points", 90)
+        tool(broker, "backup", "verify")
+        assert read(servers, "b") == values
