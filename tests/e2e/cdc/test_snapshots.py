@@ -8,6 +8,7 @@ import threading
 import pytest
 
 from lib.pipelines.connect import Worker, consume, produce
+from lib.pipelines.postgres_capture import clear
 from lib.protocol.users import set_quota
 from lib.targets.databases import BinlogMariadb, LogicalPostgres, Mysql8, Mysql9
 
@@ -82,6 +83,8 @@ class Captured:
 
 @pytest.fixture
 def captured(server, broker, folder):
+    if server.product == "postgresql":
+        clear(server)  # it has only ten slots
     with Worker(folder, f"127.0.0.1:{broker.port}", WORKER).start() as worker:
         made = Captured(server, broker, worker, f"t{random.SystemRandom().randrange(10**6)}")
         made.run("CREATE TABLE {t}marks (id int PRIMARY KEY)")
@@ -104,7 +107,9 @@ def test_a_snapshot_goes_on_at_its_last_key_and_loses_no_delete(captured, connec
     captured.run(
         "UPDATE {t}b SET note = 'x', n = 1 WHERE id = 2; DELETE FROM {t}b WHERE id IN (0, 5999); DELETE FROM {t}a WHERE id = 1"
     )
-    captured.start(**{"snapshot.max.threads": connections, "snapshot.range.rows": 250, "column.exclude.list": ".*note"})
+    # The excluded column would otherwise make the connector read both tables again.
+    without_note = {"column.exclude.list": ".*note", "snapshot.new.tables": "off"}
+    captured.start(**{"snapshot.max.threads": connections, "snapshot.range.rows": 250}, **without_note)
     captured.await_stream()
     assert sorted(captured.reads("{t}a")) == list(range(700)) and sorted(captured.reads("{t}b")) == list(range(5999))
     captured.assert_copy_is_right("{t}a")
