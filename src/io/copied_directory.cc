@@ -84,14 +84,19 @@ Result<DiskIdentity> disk_identity_of(const std::string& path, const std::string
   Serials serials;
   add_serials(fmt::format("{}/{}:{}", devices, file.stx_dev_major, file.stx_dev_minor), kDeviceLayersMax,
               serials);
-  for (const auto& [name, values] : serials) identity[name] = fmt::to_string(fmt::join(values, " "));
+  for (const auto& [name, values] : serials) identity[name] = fmt::to_string(fmt::join(values, "\t"));
   return identity;
 }
 
 bool is_other_disk(const DiskIdentity& recorded, const DiskIdentity& found) {
   return std::ranges::any_of(recorded, [&](const auto& fact) {
     const auto now = found.find(fact.first);
-    return now != found.end() && now->second != fact.second;
+    if (now == found.end()) return false;
+    // A logical volume or a RAID stays the same when some of its disks are added or replaced.
+    return std::ranges::none_of(std::views::split(fact.second, '\t'), [&](const auto& before) {
+      return std::ranges::any_of(std::views::split(now->second, '\t'),
+                                 [&](const auto& value) { return std::ranges::equal(before, value); });
+    });
   });
 }
 

@@ -40,6 +40,8 @@ TEST_CASE("copied directory: only facts that both identities have are compared",
   CHECK_FALSE(is_other_disk(recorded, {{"inode", "7"}, {"serial", "vol-1"}, {"wwid", "x"}}));
   CHECK(is_other_disk(recorded, {{"inode", "7"}, {"serial", "vol-2"}}));
   CHECK(is_other_disk(recorded, {{"inode", "8"}}));
+  CHECK_FALSE(is_other_disk(recorded, {{"serial", "vol-0\tvol-1"}}));
+  CHECK(is_other_disk(recorded, {{"serial", "vol-2\tvol-3"}}));
 }
 
 TEST_CASE("copied directory: a logical volume has the serial numbers of the disks below it", "[io]") {
@@ -62,7 +64,7 @@ TEST_CASE("copied directory: a logical volume has the serial numbers of the disk
   const Result<DiskIdentity> identity = disk_identity_of(top.path(), top.path());
   REQUIRE(identity.ok());
   CHECK(identity->at("dm/uuid") == "LVM-abc");
-  CHECK(identity->at("device/serial") == "vol-1 vol-2");
+  CHECK(identity->at("device/serial") == "vol-1\tvol-2");
   CHECK_FALSE(identity->contains("serial"));
 }
 
