@@ -98,15 +98,17 @@ bool TableRules::admits_column(const std::string& table, std::string_view column
 std::string TableRules::treatment(const TableName& table, std::span<const ColumnName> columns) const {
   if (!has_column_settings()) return "";
   const std::optional<NamePatterns> key = own_key(table);
-  std::string text;
+  std::set<std::string> lines;  // the stream and the catalog may list the columns in different orders
   for (const ColumnName& column : columns) {
     const std::string name = fmt::format("{}.{}", table.text(), column.name);
     std::string done = columns_.admits(name) ? column_rules_.mask_identity(name) : "excluded";
     if (const std::optional<size_t> rank = key ? key->find(column.name) : std::nullopt)
       done += fmt::format(" key {}", *rank);
-    if (!done.empty()) text += fmt::format("{} {}\n", column.name, done);
+    if (!done.empty()) lines.insert(fmt::format("{} {}\n", column.name, done));
   }
-  return text.empty() ? "" : fmt::format("{:08x}", crc32c(as_bytes(text)));
+  uint32_t checksum = 0;
+  for (const std::string& line : lines) checksum = crc32c(as_bytes(line), checksum);
+  return lines.empty() ? "" : fmt::format("{:08x}", checksum);
 }
 
 bool TableRules::hides(const TableName& table, std::string_view column) const {

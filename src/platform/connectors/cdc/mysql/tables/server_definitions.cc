@@ -179,13 +179,17 @@ Result<std::optional<std::string>> ServerDefinitions::label_in_rows(const Qualif
   // The place of a label in a value of a SET is the number of bits up to its own.
   const std::string label = fmt::format(
       "SUBSTRING_INDEX(SUBSTRING_INDEX(c, ',', BIT_COUNT(n & {})), ',', -1)", number | (number - 1));
-  return first_cell(
-      {fmt::format(
-          "SELECT {0} FROM (SELECT CONVERT({1} USING utf8mb4) AS c, {1} + 0 AS n FROM {2}{3}) AS few "
-          "WHERE n {4} {5} LIMIT 1",
-          is_set ? label : "c", quoted_name(column.name), name.quoted(),
-          rows_max ? fmt::format(" LIMIT {}", *rows_max) : "", is_set ? "&" : "=", number)},
-      reader);
+  const std::string select = fmt::format(
+      "SELECT {0} FROM (SELECT CONVERT({1} USING utf8mb4) AS c, {1} + 0 AS n FROM {2}{3}) AS few "
+      "WHERE n {4} {5} LIMIT 1",
+      is_set ? label : "c", quoted_name(column.name), name.quoted(),
+      rows_max ? fmt::format(" LIMIT {}", *rows_max) : "", is_set ? "&" : "=", number);
+  if (!rows_max && reader == nullptr) {
+    // The log has a transaction before other sessions see it. If a later one has changed its row, it is visible.
+    TRY_ASSIGN(auto found, first_cell({"SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED", select}, nullptr));
+    if (found) return found;
+  }
+  return first_cell({select}, reader);
 }
 
 /// SHOW CREATE TABLE and information_schema print '?' for a character beyond U+FFFF. A variable of the column's type
