@@ -7,12 +7,13 @@ import itertools
 import shutil
 import ssl
 import threading
+import time
 
 import pytest
 
 from lib.certificates import Authority
 from lib.clients.disk_client import delete_topic
-from lib.harness import assert_becomes, free_ports
+from lib.harness import assert_becomes, free_ports, poll_until
 from lib.pipelines.sinks import MICROS, MICROS_VALUE, decimal_of, enveloped, field, logical, struct
 from lib.targets.scripted import Proxy
 from lib.targets.search_servers import SERVERS, Elasticsearch, OpenSearch
@@ -354,17 +355,33 @@ def test_restored_disks_stop_the_sink(sink, folder):
 
 
 def test_with_an_index_for_each_day_only_the_latest_must_stay(sink, server, index):
-    def delete(day):
-        with sink.stopped():
-            server.call("DELETE", f"/{index}-{day}")
+    now_ms = int(time.time() * 1000)
+    earlier_ms, old_ms = now_ms - 7_200_000, now_ms - 30 * 86_400_000
 
-    sink.produce([{"n": 0}], keys=["a"], timestamps=[1_767_225_600_000])
-    sink.create(server.settings, {"transforms": "day", "transforms.day.type": "TimestampRouter"})
+    def index_of(time_ms):
+        return f"{index}-{time.strftime('%Y%m%d%H', time.gmtime(time_ms / 1000))}"
+
+    def write(offset, time_ms):
+        sink.produce([{"n": offset}], keys=[str(offset)], timestamps=[time_ms])
+        sink.await_committed(offset + 1)
+
+    def is_watched(time_ms):
+        return index_of(time_ms).encode() in (sink.files / "worker.offsets").read_bytes()
+
+    def delete(time_ms):
+        with sink.stopped():
+            server.call("DELETE", f"/{index_of(time_ms)}")
+
+    sink.produce([{"n": 0}], keys=["a"], timestamps=[earlier_ms])
+    router = {"transforms": "day", "transforms.day.type": "TimestampRouter", "transforms.day.timestamp.format": "yyyyMMddHH"}
+    sink.create(server.settings, router)
     sink.await_committed(1)
-    sink.produce([{"n": 1}], keys=["b"], timestamps=[1_767_312_000_000])
-    sink.await_committed(2)
-    delete("20260101")
-    sink.produce([{"n": 2}], keys=["c"], timestamps=[1_767_312_000_000])
-    sink.await_committed(3)
-    delete("20260102")
-    assert f"the index {index}-20260102 was deleted" in sink.await_lost_target()
+    write(1, now_ms)
+    assert_becomes(lambda: is_watched(now_ms), True, "the watch has moved")
+    delete(earlier_ms)
+    write(2, old_ms)
+    assert not poll_until(lambda: is_watched(old_ms), 3)
+    delete(old_ms)
+    write(3, now_ms)
+    delete(now_ms)
+    assert f"the index {index_of(now_ms)} was deleted" in sink.await_lost_target()

@@ -8,7 +8,8 @@ namespace millrace::connect {
 namespace {
 
 constexpr size_t kWatchedPartsMax = 10'000;
-constexpr int64_t kIdleLookFactor = 6;  // a part without new records is looked at less often
+constexpr int64_t kIdleLookFactor = 6;             // a part without new records is looked at less often
+constexpr int64_t kShortestExpiryMs = 86'000'000;  // of a part that is chosen by time
 
 bool routes_by_time(const ConnectorConfig& config) {
   return std::ranges::any_of(config.transforms, [](const TransformStep& step) {
@@ -57,7 +58,9 @@ void TargetWatch::note(std::span<const Record> records) {
   for (const auto& run : records | std::views::chunk_by(is_same_part)) {
     TargetPart part{run.front().origin.where->topic, std::string(run.front().topic)};
     if (routes_by_time_) {
-      if (written_.size() < kWatchedPartsMax) written_[part] += run.size();
+      // An old record must not move the watch to a part that is about to expire.
+      const bool is_recent = run.back().timestamp_ms.value_or(0) >= context_.wall_ms() - kShortestExpiryMs;
+      if (is_recent && written_.size() < kWatchedPartsMax) written_[part] += run.size();
       part.routed.clear();
     }
     const bool is_new = !parts_.contains(part);
@@ -104,10 +107,8 @@ Status TargetWatch::look_at(SinkTask& task, const TargetPart& part, bool was_wri
 
 Result<TargetFinding> TargetWatch::inspect_latest(SinkTask& task, const std::string& topic,
                                                   std::string_view earlier) {
-  constexpr int64_t kShortestExpiryMs = 86'000'000;
   int64_t written_ms = parse_integer(take_until(earlier, ' ')).value_or(0);
   TargetPart part{topic, std::string(take_until(earlier, '\n'))};
-  // A few late records must not move the watch to a part that is about to expire.
   std::pair<size_t, TargetPart> busiest{};
   for (const auto& [written, count] : written_) {
     if (written.topic == topic) busiest = std::max(busiest, std::pair(count, written));
