@@ -268,4 +268,4 @@ def test_deleted_topics_that_a_point_has_are_listed(folder):
         broker.rows("backup", "now")
         assert deleted() == ["t"]
         broker.rows("topic", "restore", "t")
-        assert deleted() == []
+        assert deleted() == ["t"], "the name is in use again, but by another topic"
