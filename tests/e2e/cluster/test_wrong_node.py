@@ -207,7 +207,7 @@ def test_a_broker_without_a_controller_deletes_nothing(folder):
     let_retention_run()
     assert [stored_bytes(away, topic) for topic in settings] == sizes
     await_serving(controller.spawn())
-    assert eventually(lambda: all(stored_bytes(away, topic) < size for topic, size in zip(settings, sizes)), 30)
+    assert eventually(lambda: all(stored_bytes(away, topic) in range(size) for topic, size in zip(settings, sizes)), 30)
 
 
 def test_default_is_changed_in_all_files(folder):
