@@ -1,4 +1,4 @@
-// The actions of Millrace's Backup request (proto/kafka/backup.schema). client/admin/backup.h says what each takes and returns.
+// The actions of Millrace's Backup request (proto/kafka/backup.schema). client/admin/store/backup.h says what each takes and returns.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // The client library against real brokers: groups.
-#include "client/admin/group_description.h"
+#include "client/admin/groups/group_description.h"
 #include "embedding/client_rig.h"
 #include "platform/blocking/membership.h"
 #include "wire/messages/leave_group.h"

@@ -4,7 +4,7 @@
 
 #include <cstdlib>
 
-#include "client/admin/topics.h"
+#include "client/admin/topics/topics.h"
 #include "millrace/cluster.h"
 #include "platform/blocking/consumer.h"
 #include "platform/blocking/producer.h"

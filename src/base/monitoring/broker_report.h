@@ -14,7 +14,7 @@ inline constexpr int8_t kReportResource = 77;
 // Resource names.
 inline constexpr std::string_view kMetricsReport = "metrics";  // the text of /metrics
 inline constexpr std::string_view kLogReport = "log";          // the latest lines of the program log
-/// A line for each topic in the object store, and one with zeros for each failed read; client/admin/tier_status.cc reads it.
+/// A line for each topic in the object store, and one with zeros for each failed read; client/admin/store/tier_status.cc reads it.
 inline constexpr std::string_view kTierReport = "tier";
 /// A line "KIND TEXT" for each problem of /health, the worst first.
 inline constexpr std::string_view kProblemsReport = "problems";

@@ -1,7 +1,7 @@
 #include "broker/mirror/mirror_command.h"
 
 #include "client/addresses.h"
-#include "client/admin/mirrors.h"
+#include "client/admin/mirrors/mirrors.h"
 #include "group/consumer/regex.h"
 #include "meta/mirrored_settings.h"
 

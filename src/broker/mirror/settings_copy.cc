@@ -1,6 +1,6 @@
 #include "broker/mirror/settings_copy.h"
 
-#include "client/admin/cluster_settings.h"
+#include "client/admin/cluster/cluster_settings.h"
 #include "group/consumer/regex.h"
 #include "meta/mirrored_settings.h"
 

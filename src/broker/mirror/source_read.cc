@@ -3,7 +3,7 @@
 #include <fmt/ranges.h>
 
 #include "base/strings/text.h"
-#include "client/admin/records.h"
+#include "client/admin/topics/records.h"
 #include "wire/messages/describe_user_scram_credentials.h"
 #include "wire/mirror_action.h"
 

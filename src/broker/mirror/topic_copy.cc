@@ -1,7 +1,7 @@
 #include "broker/mirror/topic_copy.h"
 
 #include "base/strings/text.h"
-#include "client/admin/acls.h"
+#include "client/admin/security/acls.h"
 #include "meta/topic_config.h"
 #include "wire/messages/describe_acls.h"
 #include "wire/messages/describe_configs.h"

@@ -3,7 +3,7 @@
 #include "base/strings/text.h"
 #include "broker/groups/coordinators.h"
 #include "broker/request/broker_requests.h"
-#include "client/admin/mirrors.h"
+#include "client/admin/mirrors/mirrors.h"
 #include "group/consumer/regex.h"
 #include "meta/coordinator_topics.h"
 #include "txn/transaction.h"

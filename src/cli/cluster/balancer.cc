@@ -6,7 +6,7 @@
 
 #include "cli/cluster/balancer_report.h"
 #include "cli/units.h"
-#include "client/admin/log_dirs.h"
+#include "client/admin/cluster/log_dirs.h"
 #include "client/admin/moves/balance_plan.h"
 #include "client/admin/moves/replication_throttle.h"
 

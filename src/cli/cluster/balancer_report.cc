@@ -4,8 +4,8 @@
 
 #include "cli/output/terminal.h"
 #include "cli/units.h"
-#include "client/admin/records.h"
-#include "client/admin/topics.h"
+#include "client/admin/topics/records.h"
+#include "client/admin/topics/topics.h"
 #include "client/fetched_batch.h"
 #include "platform/blocking/producer.h"
 #include "platform/serde/json/document.h"

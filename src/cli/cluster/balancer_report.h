@@ -3,7 +3,7 @@
 #pragma once
 
 #include "cli/output/json.h"
-#include "client/admin/cluster_state.h"
+#include "client/admin/cluster/cluster_state.h"
 #include "platform/blocking/session.h"
 
 namespace millrace::cli {

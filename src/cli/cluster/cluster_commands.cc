@@ -5,8 +5,8 @@
 #include "cli/output/json.h"
 #include "cli/output/table.h"
 #include "cli/units.h"
-#include "client/admin/cluster_state.h"
-#include "client/admin/log_dirs.h"
+#include "client/admin/cluster/cluster_state.h"
+#include "client/admin/cluster/log_dirs.h"
 
 namespace millrace::cli {
 

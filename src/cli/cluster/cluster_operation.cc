@@ -8,7 +8,7 @@
 #include "cli/output/table.h"
 #include "cli/units.h"
 #include "client/admin/moves/replication_throttle.h"
-#include "client/admin/nodes.h"
+#include "client/admin/cluster/nodes.h"
 
 namespace millrace::cli {
 namespace {

@@ -9,7 +9,7 @@
 #include "cli/output/progress_line.h"
 #include "cli/output/table.h"
 #include "cli/units.h"
-#include "client/admin/cluster_health.h"
+#include "client/admin/cluster/cluster_health.h"
 
 namespace millrace::cli {
 namespace {

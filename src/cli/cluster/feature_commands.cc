@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "cli/output/table.h"
-#include "client/admin/features.h"
+#include "client/admin/cluster/features.h"
 #include "meta/format_level.h"
 
 namespace millrace::cli {

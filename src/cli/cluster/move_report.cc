@@ -7,7 +7,7 @@
 #include "cli/output/progress_line.h"
 #include "cli/output/terminal.h"
 #include "cli/units.h"
-#include "client/admin/log_dirs.h"
+#include "client/admin/cluster/log_dirs.h"
 
 namespace millrace::cli {
 

@@ -6,7 +6,7 @@
 #include "cli/output/progress_line.h"
 #include "cli/output/table.h"
 #include "cli/units.h"
-#include "client/admin/lag.h"
+#include "client/admin/groups/lag.h"
 
 namespace millrace::cli {
 namespace {

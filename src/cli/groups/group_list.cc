@@ -7,7 +7,7 @@
 #include "cli/groups/group_commands.h"
 #include "cli/output/progress_line.h"
 #include "cli/output/table.h"
-#include "client/admin/group_description.h"
+#include "client/admin/groups/group_description.h"
 
 namespace millrace::cli {
 namespace {

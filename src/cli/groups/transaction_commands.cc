@@ -7,7 +7,7 @@
 
 #include "cli/output/json.h"
 #include "cli/output/table.h"
-#include "client/admin/transactions.h"
+#include "client/admin/groups/transactions.h"
 
 namespace millrace::cli {
 namespace {

@@ -3,7 +3,7 @@
 
 #include "cli/manifest/sections.h"
 #include "cli/security/acl_commands.h"
-#include "client/admin/roles.h"
+#include "client/admin/security/roles.h"
 #include "platform/serde/json/document.h"
 #include "security/acls/roles.h"
 

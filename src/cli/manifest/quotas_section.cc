@@ -4,7 +4,7 @@
 #include "base/strings/text.h"
 #include "cli/arguments.h"
 #include "cli/manifest/sections.h"
-#include "client/admin/quotas.h"
+#include "client/admin/security/quotas.h"
 #include "platform/serde/json/document.h"
 
 namespace millrace::cli {

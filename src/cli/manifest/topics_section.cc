@@ -6,10 +6,10 @@
 #include "cli/arguments.h"
 #include "cli/manifest/sections.h"
 #include "cli/units.h"
-#include "client/admin/cluster_state.h"
-#include "client/admin/retention.h"
-#include "client/admin/service_topics.h"
-#include "client/admin/topics.h"
+#include "client/admin/cluster/cluster_state.h"
+#include "client/admin/topics/retention.h"
+#include "client/admin/topics/service_topics.h"
+#include "client/admin/topics/topics.h"
 #include "platform/serde/json/document.h"
 
 namespace millrace::cli {

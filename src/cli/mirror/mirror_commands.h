@@ -3,7 +3,7 @@
 
 #include "cli/context.h"
 #include "cli/exit_codes.h"
-#include "client/admin/mirror_comparison.h"
+#include "client/admin/mirrors/mirror_comparison.h"
 
 namespace millrace::cli {
 

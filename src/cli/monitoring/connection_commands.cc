@@ -7,7 +7,7 @@
 #include "base/strings/text.h"
 #include "cli/output/json.h"
 #include "cli/units.h"
-#include "client/admin/connections.h"
+#include "client/admin/security/connections.h"
 #include "security/acls/new_acl.h"
 #include "security/ip_address.h"
 

@@ -6,9 +6,9 @@
 
 #include "cli/monitoring/monitoring_commands.h"
 #include "cli/output/json.h"
-#include "client/admin/cluster_state.h"
-#include "client/admin/connections.h"
-#include "client/admin/reports.h"
+#include "client/admin/cluster/cluster_state.h"
+#include "client/admin/security/connections.h"
+#include "client/admin/cluster/reports.h"
 
 namespace millrace::cli {
 namespace {

@@ -10,7 +10,7 @@
 #include "cli/perf/share_consumer.h"
 #include "cli/perf/transactional_producer.h"
 #include "cli/topics/config_commands.h"
-#include "client/admin/group_description.h"
+#include "client/admin/groups/group_description.h"
 #include "client/offsets.h"
 #include "io/posix_random.h"
 #include "record/codec.h"

@@ -16,7 +16,7 @@
 #include "cli/records/record_format.h"
 #include "cli/records/terminal_records.h"
 #include "cli/topics/topic_names.h"
-#include "client/admin/group_description.h"
+#include "client/admin/groups/group_description.h"
 #include "client/consumer.h"
 #include "client/offsets.h"
 #include "platform/search/text_search.h"

@@ -6,7 +6,7 @@
 #include "cli/records/registry_access.h"
 #include "cli/topics/topic_names.h"
 #include "cli/units.h"
-#include "client/admin/records.h"
+#include "client/admin/topics/records.h"
 
 namespace millrace::cli {
 namespace {

@@ -6,7 +6,7 @@
 #include <set>
 
 #include "cli/output/table.h"
-#include "client/admin/acls.h"
+#include "client/admin/security/acls.h"
 #include "security/acls/new_acl.h"
 #include "security/acls/roles.h"
 

@@ -9,7 +9,7 @@
 #include "cli/arguments.h"
 #include "cli/output/table.h"
 #include "cli/units.h"
-#include "client/admin/quotas.h"
+#include "client/admin/security/quotas.h"
 
 namespace millrace::cli {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "cli/output/json.h"
 #include "cli/security/acl_commands.h"
-#include "client/admin/roles.h"
+#include "client/admin/security/roles.h"
 #include "security/acls/new_acl.h"
 #include "security/acls/roles.h"
 #include "security/principal.h"

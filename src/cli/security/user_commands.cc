@@ -7,8 +7,8 @@
 #include "base/strings/text_decoder.h"
 #include "cli/output/table.h"
 #include "cli/security/credential_files.h"
-#include "client/admin/connections.h"
-#include "client/admin/users.h"
+#include "client/admin/security/connections.h"
+#include "client/admin/security/users.h"
 #include "client/client_properties.h"
 #include "io/local_file.h"
 

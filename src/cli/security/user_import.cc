@@ -2,8 +2,8 @@
 #include "cli/output/table.h"
 #include "cli/security/kafka_users.h"
 #include "cli/security/user_commands.h"
-#include "client/admin/mirrors.h"
-#include "client/admin/users.h"
+#include "client/admin/mirrors/mirrors.h"
+#include "client/admin/security/users.h"
 #include "wire/messages/alter_user_scram_credentials.h"
 
 namespace millrace::cli {

@@ -5,10 +5,10 @@
 #include "cli/output/table.h"
 #include "cli/store/store_commands.h"
 #include "cli/units.h"
-#include "client/admin/backup.h"
-#include "client/admin/configs.h"
-#include "client/admin/records.h"
-#include "client/admin/tier_status.h"
+#include "client/admin/store/backup.h"
+#include "client/admin/topics/configs.h"
+#include "client/admin/topics/records.h"
+#include "client/admin/store/tier_status.h"
 #include "record/batch_iterator.h"
 
 namespace millrace::cli {

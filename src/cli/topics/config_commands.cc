@@ -9,7 +9,7 @@
 #include "cli/arguments.h"
 #include "cli/output/table.h"
 #include "cli/units.h"
-#include "client/admin/cluster_state.h"
+#include "client/admin/cluster/cluster_state.h"
 #include "meta/options.h"
 #include "wire/messages/describe_configs.h"
 

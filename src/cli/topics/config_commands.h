@@ -7,7 +7,7 @@
 
 #include "cli/context.h"
 #include "cli/topics/deletion_consent.h"
-#include "client/admin/configs.h"
+#include "client/admin/topics/configs.h"
 
 namespace millrace::cli {
 

@@ -6,8 +6,8 @@
 
 #include "cli/output/terminal.h"
 #include "cli/units.h"
-#include "client/admin/retention.h"
-#include "client/admin/service_topics.h"
+#include "client/admin/topics/retention.h"
+#include "client/admin/topics/service_topics.h"
 #include "meta/retention_defaults.h"
 
 namespace millrace::cli {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cli/session.h"
-#include "client/admin/configs.h"
+#include "client/admin/topics/configs.h"
 
 namespace millrace::cli {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "client/admin/records.h"
+#include "client/admin/topics/records.h"
 #include "platform/blocking/consumer.h"
 #include "platform/blocking/without_exceptions.h"
 

@@ -4,7 +4,7 @@
 
 #include <deque>
 
-#include "client/admin/lag.h"
+#include "client/admin/groups/lag.h"
 #include "platform/console/console_config.h"
 #include "platform/console/survey/history.h"
 #include "platform/registry/client/client.h"

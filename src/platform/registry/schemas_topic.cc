@@ -1,6 +1,6 @@
 #include "platform/registry/schemas_topic.h"
 
-#include "client/admin/group_description.h"
+#include "client/admin/groups/group_description.h"
 #include "client/offsets.h"
 #include "platform/registry/history.h"
 #include "record/builder.h"

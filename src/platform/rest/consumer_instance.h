@@ -5,7 +5,7 @@
 // a client that crashes is read again. So is a response that the network has lost.
 #pragma once
 
-#include "client/admin/group_description.h"
+#include "client/admin/groups/group_description.h"
 #include "io/worker_pool.h"
 #include "platform/http/routes.h"
 #include "platform/rest/callers.h"

@@ -1,7 +1,7 @@
 // API v2: brokers, topics and partitions.
 #include <algorithm>
 
-#include "client/admin/configs.h"
+#include "client/admin/topics/configs.h"
 #include "platform/rest/members.h"
 #include "platform/rest/routes.h"
 

@@ -1,6 +1,6 @@
 // API v3: ACLs. The URL of an ACL is the search that finds it.
 #include "base/strings/text.h"
-#include "client/admin/acls.h"
+#include "client/admin/security/acls.h"
 #include "platform/rest/v3_address.h"
 
 namespace millrace::rest {

@@ -2,9 +2,9 @@
 #include <algorithm>
 
 #include "base/strings/text.h"
-#include "client/admin/cluster_state.h"
-#include "client/admin/service_topics.h"
-#include "client/admin/topics.h"
+#include "client/admin/cluster/cluster_state.h"
+#include "client/admin/topics/service_topics.h"
+#include "client/admin/topics/topics.h"
 #include "platform/rest/v3_address.h"
 #include "security/acls/acl.h"
 

@@ -1,5 +1,5 @@
 // API v3: the configuration of a topic, of a broker, and the defaults of all brokers.
-#include "client/admin/configs.h"
+#include "client/admin/topics/configs.h"
 #include "platform/rest/v3_address.h"
 
 namespace millrace::rest {

@@ -3,8 +3,8 @@
 #include <fmt/core.h>
 
 #include "base/strings/text.h"
-#include "client/admin/expiry_check.h"
-#include "client/admin/records.h"
+#include "client/admin/topics/expiry_check.h"
+#include "client/admin/topics/records.h"
 
 namespace millrace::search {
 namespace {

@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/strings/text.h"
-#include "client/admin/configs.h"
+#include "client/admin/topics/configs.h"
 #include "platform/service/callers.h"
 #include "security/crypto.h"
 

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "client/admin/cluster_state.h"
-#include "client/admin/configs.h"
-#include "client/admin/records.h"
-#include "client/admin/topics.h"
+#include "client/admin/cluster/cluster_state.h"
+#include "client/admin/topics/configs.h"
+#include "client/admin/topics/records.h"
+#include "client/admin/topics/topics.h"
 
 namespace millrace::service {
 

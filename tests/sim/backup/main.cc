@@ -7,7 +7,7 @@
 // usage: millrace-backup-sim [--seeds A..B] [--listed FILE] [--jobs N] [--first] [--verbose]      as millrace-sim
 #include "../seed_program.h"
 #include "application.h"
-#include "client/admin/backup.h"
+#include "client/admin/store/backup.h"
 #include "sim/cluster/tiered_records.h"
 
 namespace millrace::sim {

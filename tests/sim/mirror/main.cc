@@ -5,11 +5,11 @@
 #include <fmt/format.h>
 
 #include "../seed_program.h"
-#include "client/admin/configs.h"
-#include "client/admin/group_description.h"
-#include "client/admin/mirrors.h"
-#include "client/admin/records.h"
-#include "client/admin/topics.h"
+#include "client/admin/topics/configs.h"
+#include "client/admin/groups/group_description.h"
+#include "client/admin/mirrors/mirrors.h"
+#include "client/admin/topics/records.h"
+#include "client/admin/topics/topics.h"
 #include "record/batch_iterator.h"
 #include "record/control_batch.h"
 #include "record/opened_batch.h"

@@ -7,8 +7,8 @@
 #include <algorithm>
 #include <set>
 
-#include "client/admin/group_description.h"
-#include "client/admin/topics.h"
+#include "client/admin/groups/group_description.h"
+#include "client/admin/topics/topics.h"
 #include "judge.h"
 #include "platform/blocking/consumer.h"
 #include "platform/blocking/producer.h"

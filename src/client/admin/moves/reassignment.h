@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/admin/cluster_state.h"
+#include "client/admin/cluster/cluster_state.h"
 #include "client/admin/moves/placement_plan.h"
 #include "wire/election_type.h"
 

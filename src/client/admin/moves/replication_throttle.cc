@@ -7,8 +7,8 @@
 #include <set>
 
 #include "base/strings/text.h"
-#include "client/admin/config_codes.h"
-#include "client/admin/configs.h"
+#include "client/admin/topics/config_codes.h"
+#include "client/admin/topics/configs.h"
 #include "client/ask_each.h"
 #include "wire/messages/describe_configs.h"
 #include "wire/messages/incremental_alter_configs.h"

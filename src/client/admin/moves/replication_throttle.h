@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "client/admin/cluster_state.h"
+#include "client/admin/cluster/cluster_state.h"
 
 namespace millrace::client {
 

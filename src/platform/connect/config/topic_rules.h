@@ -1,7 +1,7 @@
 // How a source creates the topics that it writes to (KIP-158).
 #pragma once
 
-#include "client/admin/topics.h"
+#include "client/admin/topics/topics.h"
 #include "platform/service/settings.h"
 
 namespace re2 {

@@ -1,6 +1,6 @@
 // /connectors/NAME/offsets (KIP-875). The offsets of a sink are those of its consumer group.
 #include "base/strings/text.h"
-#include "client/admin/group_changes.h"
+#include "client/admin/groups/group_changes.h"
 #include "platform/connect/rest/call.h"
 #include "platform/connect/store/sink_checkpoints.h"
 #include "platform/connect/task/run.h"

@@ -1,7 +1,7 @@
 #include "platform/connect/task/dead_letters.h"
 
 #include "base/strings/text.h"
-#include "client/admin/configs.h"
+#include "client/admin/topics/configs.h"
 #include "platform/connect/converters/json_data.h"
 #include "platform/connect/converters/value_text.h"
 

@@ -3,7 +3,7 @@
 #include <unordered_map>
 
 #include "base/strings/text.h"
-#include "client/admin/configs.h"
+#include "client/admin/topics/configs.h"
 #include "client/offsets.h"
 #include "platform/connect/api/change_event.h"
 #include "platform/serde/json/codec.h"

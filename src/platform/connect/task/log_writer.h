@@ -4,7 +4,7 @@
 
 #include <deque>
 
-#include "client/admin/topics.h"
+#include "client/admin/topics/topics.h"
 #include "client/producer.h"
 #include "platform/connect/task/task_context.h"
 

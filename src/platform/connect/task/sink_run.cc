@@ -5,8 +5,8 @@
 #include <re2/re2.h>
 
 #include "base/strings/text.h"
-#include "client/admin/group_description.h"
-#include "client/admin/records.h"
+#include "client/admin/groups/group_description.h"
+#include "client/admin/topics/records.h"
 #include "platform/blocking/consumer.h"
 #include "platform/connect/store/sink_checkpoints.h"
 #include "platform/connect/task/dead_letters.h"

@@ -2,7 +2,7 @@
 
 #include "base/strings/text.h"
 #include "base/strings/topic_name.h"
-#include "client/admin/configs.h"
+#include "client/admin/topics/configs.h"
 #include "client/offsets.h"
 #include "platform/connect/transforms/change_event.h"
 

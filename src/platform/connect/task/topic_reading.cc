@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "client/admin/group_description.h"
+#include "client/admin/groups/group_description.h"
 
 namespace millrace::connect {
 

@@ -1,5 +1,5 @@
 // Compares the topics of a sink with its tables, and writes the records that differ again.
-#include "client/admin/group_description.h"
+#include "client/admin/groups/group_description.h"
 #include "platform/connect/store/sink_checkpoints.h"
 #include "platform/connect/task/run.h"
 #include "platform/connect/verify/verify_run.h"

@@ -3,10 +3,10 @@
 
 #include <ranges>
 
-#include "client/admin/backup.h"
-#include "client/admin/cluster_health.h"
-#include "client/admin/tier_status.h"
-#include "client/admin/topics.h"
+#include "client/admin/store/backup.h"
+#include "client/admin/cluster/cluster_health.h"
+#include "client/admin/store/tier_status.h"
+#include "client/admin/topics/topics.h"
 #include "platform/console/api/call.h"
 #include "platform/console/api/connect_secrets.h"
 

@@ -2,8 +2,8 @@
 #include <fmt/core.h>
 
 #include "base/strings/text.h"
-#include "client/admin/cluster_health.h"
-#include "client/admin/transactions.h"
+#include "client/admin/cluster/cluster_health.h"
+#include "client/admin/groups/transactions.h"
 #include "platform/console/api/configs.h"
 #include "platform/console/api/connect_secrets.h"
 

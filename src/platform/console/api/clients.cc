@@ -1,5 +1,5 @@
 // The connections of clients, and the producers of topics.
-#include "client/admin/connections.h"
+#include "client/admin/security/connections.h"
 #include "platform/console/api/call.h"
 
 namespace millrace::console {

@@ -1,7 +1,7 @@
 // The settings of topics and brokers, as the pages show and change them.
 #pragma once
 
-#include "client/admin/configs.h"
+#include "client/admin/topics/configs.h"
 #include "platform/console/api/call.h"
 
 namespace millrace::console {

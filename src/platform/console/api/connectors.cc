@@ -3,7 +3,7 @@
 #include <fmt/core.h>
 
 #include "base/strings/text.h"
-#include "client/admin/group_changes.h"
+#include "client/admin/groups/group_changes.h"
 #include "platform/console/api/connect_secrets.h"
 
 namespace millrace::console {

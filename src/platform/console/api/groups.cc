@@ -1,7 +1,7 @@
 // Groups of all types: their lag with its reasons, resets and deletion.
 #include <fmt/core.h>
 
-#include "client/admin/group_changes.h"
+#include "client/admin/groups/group_changes.h"
 #include "platform/blocking/consumer.h"
 #include "platform/console/api/call.h"
 

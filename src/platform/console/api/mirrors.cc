@@ -1,5 +1,5 @@
 // The mirrors of the cluster: their lags and problems, and the commands for a whole mirror.
-#include "client/admin/mirror_comparison.h"
+#include "client/admin/mirrors/mirror_comparison.h"
 #include "platform/console/api/call.h"
 #include "wire/mirror_phase.h"
 

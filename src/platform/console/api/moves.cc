@@ -1,10 +1,10 @@
 // Moves of replicas: a rebalance or a drain, with its preview and its progress.
 #include <fmt/format.h>
 
-#include "client/admin/log_dirs.h"
+#include "client/admin/cluster/log_dirs.h"
 #include "client/admin/moves/reassignment.h"
 #include "client/admin/moves/replication_throttle.h"
-#include "client/admin/nodes.h"
+#include "client/admin/cluster/nodes.h"
 #include "platform/blocking/without_exceptions.h"
 #include "platform/console/api/call.h"
 

@@ -1,7 +1,7 @@
 // Writing records: from a form, from a file, and from a dead letter topic.
 #include <fmt/format.h>
 
-#include "client/admin/expiry_check.h"
+#include "client/admin/topics/expiry_check.h"
 #include "platform/blocking/producer.h"
 #include "platform/console/api/connect_secrets.h"
 #include "platform/console/api/record_search.h"

@@ -1,11 +1,11 @@
 // The list of topics, one topic's partitions and settings, and their changes.
-#include "client/admin/topics.h"
+#include "client/admin/topics/topics.h"
 
 #include <fmt/core.h>
 
-#include "client/admin/records.h"
-#include "client/admin/retention.h"
-#include "client/admin/service_topics.h"
+#include "client/admin/topics/records.h"
+#include "client/admin/topics/retention.h"
+#include "client/admin/topics/service_topics.h"
 #include "platform/console/api/configs.h"
 #include "platform/console/api/connect_secrets.h"
 

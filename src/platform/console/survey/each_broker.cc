@@ -1,7 +1,7 @@
 #include "platform/console/survey/each_broker.h"
 
 #include "base/strings/text.h"
-#include "client/admin/log_dirs.h"
+#include "client/admin/cluster/log_dirs.h"
 #include "wire/messages/list_groups.h"
 #include "wire/messages/list_offsets.h"
 

@@ -1,6 +1,6 @@
 #include "platform/console/survey/survey.h"
 
-#include "client/admin/group_description.h"
+#include "client/admin/groups/group_description.h"
 #include "wire/messages/consumer_group_describe.h"
 #include "wire/messages/describe_groups.h"
 #include "wire/messages/offset_fetch.h"

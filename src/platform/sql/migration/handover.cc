@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "client/admin/configs.h"
+#include "client/admin/topics/configs.h"
 #include "platform/sql/syntax/printer.h"
 
 namespace millrace::sql {

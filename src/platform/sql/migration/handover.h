@@ -2,7 +2,7 @@
 // docs/start/moving-from-ksqldb.md has the rules.
 #pragma once
 
-#include "client/admin/group_description.h"
+#include "client/admin/groups/group_description.h"
 #include "platform/sql/migration/foreign_aggregation.h"
 #include "platform/sql/migration/partition_reader.h"
 #include "platform/streams/topology.h"

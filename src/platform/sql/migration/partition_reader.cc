@@ -1,6 +1,6 @@
 #include "platform/sql/migration/partition_reader.h"
 
-#include "client/admin/records.h"
+#include "client/admin/topics/records.h"
 
 namespace millrace::sql {
 

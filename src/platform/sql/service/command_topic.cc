@@ -1,6 +1,6 @@
 #include "platform/sql/service/command_topic.h"
 
-#include "client/admin/topics.h"
+#include "client/admin/topics/topics.h"
 #include "client/offsets.h"
 #include "platform/sql/service/errors.h"
 

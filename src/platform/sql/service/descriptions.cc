@@ -1,7 +1,7 @@
 // SHOW, DESCRIBE and EXPLAIN of what the catalog has.
 #include <nlohmann/json.hpp>
 #include "base/strings/text.h"
-#include "client/admin/group_description.h"
+#include "client/admin/groups/group_description.h"
 #include "platform/serde/time/iso_time.h"
 #include "platform/sql/planner/queries.h"
 #include "platform/sql/service/cluster.h"

@@ -1,6 +1,6 @@
 #include "platform/sql/service/engine.h"
 
-#include "client/admin/group_description.h"
+#include "client/admin/groups/group_description.h"
 #include "platform/sql/planner/query_plan.h"
 #include "platform/sql/planner/settings.h"
 

@@ -8,7 +8,7 @@
 
 #include "base/binary/crc32c.h"
 #include "base/strings/text.h"
-#include "client/admin/group_changes.h"
+#include "client/admin/groups/group_changes.h"
 #include "io/posix_random.h"
 #include "platform/blocking/without_exceptions.h"
 #include "platform/sql/migration/differences.h"

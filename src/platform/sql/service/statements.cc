@@ -1,7 +1,7 @@
 // POST /ksql, and the statements that need no catalog.
 #include <nlohmann/json.hpp>
 #include "base/strings/text.h"
-#include "client/admin/group_description.h"
+#include "client/admin/groups/group_description.h"
 #include "platform/sql/functions/registry.h"
 #include "platform/sql/service/dry_run.h"
 #include "platform/sql/service/handlers.h"

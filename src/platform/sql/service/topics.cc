@@ -1,11 +1,11 @@
 #include "platform/sql/service/topics.h"
 
 #include "base/strings/text.h"
-#include "client/admin/configs.h"
+#include "client/admin/topics/configs.h"
 
 #include <fmt/core.h>
 
-#include "client/admin/group_description.h"
+#include "client/admin/groups/group_description.h"
 
 namespace millrace::sql {
 

@@ -1,7 +1,7 @@
 // The topics of the cluster, as statements see them.
 #pragma once
 
-#include "client/admin/topics.h"
+#include "client/admin/topics/topics.h"
 #include "platform/sql/catalog/command.h"
 
 namespace millrace::sql {

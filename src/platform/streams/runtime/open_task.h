@@ -3,7 +3,7 @@
 //   opened --follow_changelogs()--> standby --promote()--> restoring --activate()--> active
 #pragma once
 
-#include "client/admin/group_description.h"
+#include "client/admin/groups/group_description.h"
 #include "client/consumer.h"
 #include "platform/streams/runtime/committed_state.h"
 #include "platform/streams/runtime/key_placement.h"

@@ -2,7 +2,7 @@
 
 #include <charconv>
 
-#include "client/admin/configs.h"
+#include "client/admin/topics/configs.h"
 #include "client/producer.h"
 #include "platform/blocking/session.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "client/admin/records.h"
+#include "client/admin/topics/records.h"
 #include "platform/blocking/session.h"
 #include "platform/streams/state/state_directory.h"
 

@@ -6,7 +6,7 @@
 
 #include "base/binary/crc32c.h"
 #include "base/strings/text.h"
-#include "client/admin/topics.h"
+#include "client/admin/topics/topics.h"
 #include "platform/blocking/without_exceptions.h"
 #include "platform/sql/planner/queries.h"
 #include "platform/streams/state/state_directory.h"
