@@ -2,6 +2,7 @@
 
 #include <fmt/ranges.h>
 
+#include "base/strings/name_list.h"
 #include "base/strings/text.h"
 #include "client/admin/topics/records.h"
 #include "wire/messages/describe_user_scram_credentials.h"
@@ -10,17 +11,12 @@
 namespace millrace::broker {
 namespace {
 
+constexpr size_t kUserNamesMax = 10;
+
 Error unreadable_source(const Error& why, bool is_unreachable) {
   is_unreachable = is_unreachable || wire_code(why.code) != why.code;
   return Error(is_unreachable ? ErrorCode::network_exception : why.code,
                "The brokers cannot read the source: " + text_of_error(why));
-}
-
-std::string some_user_names(std::vector<std::string> names) {
-  constexpr size_t kNamesMax = 10;
-  const size_t others = names.size() - std::min(names.size(), kNamesMax);
-  names.resize(names.size() - others);
-  return fmt::format("{}{}", fmt::join(names, ", "), others > 0 ? fmt::format(" and {} more", others) : "");
 }
 
 }  // namespace
@@ -98,7 +94,7 @@ std::string SourceRead::difference_of_users(const std::set<std::string>& of_sour
   }
   if (!missing.empty())
     return fmt::format("only the source has {}. Run `millrace user import` or `millrace user create`",
-                       some_user_names(std::move(missing)));
+                       first_names(missing, kUserNamesMax));
   image().users().for_each([&](const std::string& name, const meta::UserRef&) {
     if (!of_source.contains(name) && !state_.broker.config().authorizer.is_super_user("User:" + name))
       extra.push_back(bounded_text(name));
@@ -106,7 +102,7 @@ std::string SourceRead::difference_of_users(const std::set<std::string>& of_sour
   if (extra.empty() || of_source.empty()) return "";
   return fmt::format(
       "only this cluster has {}. Run `millrace user delete` for those that the source has deleted",
-      some_user_names(std::move(extra)));
+      first_names(extra, kUserNamesMax));
 }
 
 }  // namespace millrace::broker

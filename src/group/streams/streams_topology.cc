@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/strings/name_list.h"
 #include "base/strings/topic_name.h"
 
 namespace millrace::group {
@@ -62,14 +63,6 @@ PartitionCounts count_input_partitions(const Topology& topology, const Partition
   return counts;
 }
 
-std::string some_names(const std::vector<std::string>& names) {
-  std::string text;
-  for (size_t i = 0; i < std::min(names.size(), kNamesInStatusMax); ++i)
-    text += (i > 0 ? ", " : "") + names[i];
-  if (names.size() > kNamesInStatusMax) text += fmt::format(" and {} more", names.size() - kNamesInStatusMax);
-  return text;
-}
-
 // Topics that are joined must have the same number of partitions. Repartition topics without a fixed size take that of the others.
 Status copartition(const Topology::Subtopology& sub, const Topology::CopartitionGroup& joined,
                    PartitionCounts& counts) {
@@ -86,7 +79,7 @@ Status copartition(const Topology::Subtopology& sub, const Topology::Copartition
     if (counts[name] == common) continue;
     return bad_topology(
         fmt::format("The topics {} must be co-partitioned, but {} has {} partitions instead of {}.",
-                    some_names(fixed), name, counts[name], common));
+                    first_names(fixed, kNamesInStatusMax), name, counts[name], common));
   }
   for (const auto& name : flexible) counts[name] = common;
   return {};
@@ -218,7 +211,8 @@ TaskLayout lay_out(const Topology& topology, const PartitionsOfTopic& partitions
   });
   if (!missing.empty()) {
     layout.problem = StreamsStatus::missing_source_topics;
-    layout.problem_detail = fmt::format("Source topics do not exist: {}.", some_names(missing));
+    layout.problem_detail =
+        fmt::format("Source topics do not exist: {}.", first_names(missing, kNamesInStatusMax));
     return layout;
   }
   Status fits = count_tasks(topology, layout);
@@ -229,7 +223,8 @@ TaskLayout lay_out(const Topology& topology, const PartitionsOfTopic& partitions
   } else if (!layout.missing_topics.empty()) {
     for (const auto& t : layout.missing_topics) missing.push_back(t.name);
     layout.problem = StreamsStatus::missing_internal_topics;
-    layout.problem_detail = fmt::format("Internal topics do not exist yet: {}.", some_names(missing));
+    layout.problem_detail =
+        fmt::format("Internal topics do not exist yet: {}.", first_names(missing, kNamesInStatusMax));
   }
   if (layout.problem) layout.subtopologies.clear();
   return layout;

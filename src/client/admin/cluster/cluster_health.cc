@@ -6,6 +6,7 @@
 #include <ranges>
 
 #include "base/monitoring/broker_report.h"
+#include "base/strings/name_list.h"
 #include "base/strings/text.h"
 #include "client/admin/moves/replication_throttle.h"
 #include "client/ask_each.h"
@@ -16,14 +17,6 @@ namespace {
 
 constexpr int64_t kControllerWaitMs = 2'000;
 constexpr int64_t kVoterSilentMs = 5'000;
-
-template <class Names>
-std::string first_names(const Names& names) {
-  constexpr size_t kNamedMax = 20;
-  std::string text = fmt::format("{}", fmt::join(names | std::views::take(kNamedMax), ", "));
-  if (names.size() > kNamedMax) text += fmt::format(" and {} more", names.size() - kNamedMax);
-  return text;
-}
 
 std::string partitions_text(int64_t count) {
   return fmt::format("{} partition{}", count, count == 1 ? "" : "s");
