@@ -2,7 +2,7 @@
 #include "cli/output/table.h"
 #include "cli/security/kafka_users.h"
 #include "cli/security/user_commands.h"
-#include "client/admin/mirrors/mirrors.h"
+#include "client/admin/cluster/features.h"
 #include "client/admin/security/users.h"
 #include "wire/messages/alter_user_scram_credentials.h"
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "client/admin/cluster/cluster_state.h"
+#include "client/admin/mirrors/mirrors.h"
 #include "wire/messages/api_versions.h"
 #include "wire/messages/update_features.h"
 
@@ -39,6 +40,13 @@ Status upgrade_feature(Session& session, std::string_view feature, int16_t level
   request.validate_only = validate_only;
   TRY_ASSIGN(const auto answer, session.call(Target::controller(), std::move(request)));
   return status_of_result(answer);
+}
+
+Result<bool> is_millrace(Session& session) {
+  const Result<wire::MirrorResponse> answer = ask_mirror(session, MirrorAction::describe, {});
+  if (answer.code() == ErrorCode::unsupported_version) return false;
+  if (answer.code() != ErrorCode::cluster_authorization_failed) TRY(answer);
+  return true;
 }
 
 }  // namespace millrace::client

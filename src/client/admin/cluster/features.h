@@ -15,5 +15,7 @@ struct FeatureLevels {
 Result<std::map<std::string, FeatureLevels>> describe_features(Session& session);
 /// Errors: invalid_update_version, and the controller's other codes.
 Status upgrade_feature(Session& session, std::string_view feature, int16_t level, bool validate_only = false);
+/// For commands that another broker would accept, without their effect.
+Result<bool> is_millrace(Session& session);
 
 }  // namespace millrace::client

@@ -19,13 +19,6 @@ Result<wire::MirrorResponse> ask_mirror(Session& session, MirrorAction action, w
   return response;
 }
 
-Result<bool> is_millrace(Session& session) {
-  const Result<wire::MirrorResponse> answer = ask_mirror(session, MirrorAction::describe, {});
-  if (answer.code() == ErrorCode::unsupported_version) return false;
-  if (answer.code() != ErrorCode::cluster_authorization_failed) TRY(answer);
-  return true;
-}
-
 void check_mirror_source(Client& source, Done<void> done) {
   source.reach(Target::any(), source.deadline_after(0), [done = std::move(done)](const Result<Link>& link) {
     if (!link) return done(link.error());

@@ -9,8 +9,6 @@ namespace millrace::client {
 
 /// wire/mirror_action.h describes the actions. Errors carry the broker's message. A change is not repeated after a lost connection.
 Result<wire::MirrorResponse> ask_mirror(Session& session, MirrorAction action, wire::MirrorRequest request);
-/// For commands that another broker would accept, without their effect.
-Result<bool> is_millrace(Session& session);
 
 /// Whether a mirror can copy from this broker. Errors: unsupported_version, and those of Client::reach().
 void check_mirror_source(Client& source, Done<void> done);

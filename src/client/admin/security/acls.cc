@@ -1,6 +1,6 @@
 #include "client/admin/security/acls.h"
 
-#include "client/admin/mirrors/mirrors.h"
+#include "client/admin/cluster/features.h"
 #include "security/acls/roles.h"
 #include "wire/messages/create_acls.h"
 #include "wire/messages/delete_acls.h"

@@ -61,12 +61,12 @@ Result<ConfigDescription> describe_configs(Session& session, const ConfigResourc
 }
 
 Status describe_topic_configs(Session& session, const std::vector<std::string>& topics,
-                              const std::vector<std::string>& keys,
+                              const std::vector<std::string>& keys, Synonyms synonyms,
                               const std::function<Status(const ConfigDescription&)>& take) {
   const size_t per_request = keys.empty() ? 100 : 1'000;
   for (const auto part : topics | std::views::chunk(per_request)) {
     wire::DescribeConfigsRequest request;
-    request.include_synonyms = true;
+    request.include_synonyms = synonyms == Synonyms::with;
     for (const std::string& topic : part) add_resource({kTopicResource, topic, Target::any()}, keys, request);
     TRY_ASSIGN(const auto response, session.call(Target::any(), std::move(request)));
     for (const ConfigDescription& described : response.results) TRY(take(described));
@@ -77,7 +77,7 @@ Status describe_topic_configs(Session& session, const std::vector<std::string>& 
 Result<std::map<std::string, std::map<std::string, std::string>>> own_configs(
     Session& session, const std::vector<std::string>& topics) {
   std::map<std::string, std::map<std::string, std::string>> out;
-  TRY(describe_topic_configs(session, topics, {}, [&](const ConfigDescription& described) {
+  TRY(describe_topic_configs(session, topics, {}, Synonyms::without, [&](const ConfigDescription& described) {
     for (const auto& config : described.configs) {
       if (config.config_source == kSetOnTopic)
         out[described.resource_name][config.name] = config.value.value_or("");
@@ -91,10 +91,12 @@ Result<std::map<std::string, std::string>> config_of_topics(Session& session,
                                                             const std::vector<std::string>& topics,
                                                             const std::string& key) {
   std::map<std::string, std::string> out;
-  TRY(describe_topic_configs(session, topics, {key}, [&](const ConfigDescription& described) {
-    for (const auto& config : described.configs) out[described.resource_name] = config.value.value_or("");
-    return Status();
-  }));
+  TRY(describe_topic_configs(session, topics, {key}, Synonyms::without,
+                             [&](const ConfigDescription& described) {
+                               for (const auto& config : described.configs)
+                                 out[described.resource_name] = config.value.value_or("");
+                               return Status();
+                             }));
   return out;
 }
 

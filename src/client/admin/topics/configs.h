@@ -22,6 +22,7 @@ inline constexpr int8_t kSetOnTopic = 1;
 /// Keys with their new values; nullopt restores the default.
 using ConfigChanges = std::vector<std::pair<std::string, std::optional<std::string>>>;
 using ChangesByTopic = std::map<std::string, ConfigChanges>;
+enum class Synonyms : uint8_t { without, with };
 using ConfigDescription = wire::DescribeConfigsResponse::DescribeConfigsResult;
 
 /// The values of `keys` (empty: of all keys), with their synonyms. Errors: the broker's code for the resource.
@@ -29,7 +30,7 @@ Result<ConfigDescription> describe_configs(Session& session, const ConfigResourc
                                            const std::vector<std::string>& keys = {});
 /// The same for many topics, without documentation. Errors: those of Session::call() and of `take`.
 Status describe_topic_configs(Session& session, const std::vector<std::string>& topics,
-                              const std::vector<std::string>& keys,
+                              const std::vector<std::string>& keys, Synonyms synonyms,
                               const std::function<Status(const ConfigDescription&)>& take);
 /// By topic, the keys that are set on the topic itself. Errors: the broker's code for a topic.
 Result<std::map<std::string, std::map<std::string, std::string>>> own_configs(

@@ -4,8 +4,8 @@
 #include <ranges>
 
 #include "base/strings/text.h"
-#include "client/admin/groups/group_description.h"
 #include "client/admin/cluster/log_dirs.h"
+#include "client/admin/groups/group_description.h"
 #include "client/admin/topics/records.h"
 
 namespace millrace::client {
@@ -99,7 +99,7 @@ Result<std::map<std::string, RetentionChange>> retention_changes(Session& sessio
     out.emplace(described.resource_name, RetentionChange{Retention(now), Retention(then)});
     return {};
   };
-  TRY(describe_topic_configs(session, topics, keys, take));
+  TRY(describe_topic_configs(session, topics, keys, Synonyms::with, take));
   return out;
 }
 
