@@ -80,12 +80,12 @@ void prefer_replica(const FetchState& fetch, FetchEntry& e) {
   }
 }
 
-// `is_new`: the request itself names the partition, and not only its session.
+// `kept` is null without a session. `is_new`: the request itself names the partition, and not only its session.
 FetchEntry& add_entry(FetchState& fetch, const std::string& name, const Uuid& id,
-                      const wire::FetchRequest::FetchPartition& p, bool is_new) {
+                      const wire::FetchRequest::FetchPartition& p, FetchSession::Kept* kept, bool is_new) {
   const bool by_id = fetch.call.version() >= 13;
-  // Partitions that become due later are looked up in the view of that time.
-  const bool same_image = fetch.call.view().image == fetch.image;
+  // A replica's partitions that become due later are looked up in the view of that time.
+  const bool same_image = fetch.image && (fetch.replica < 0 || fetch.call.view().image == fetch.image);
   if (!same_image) fetch.image = fetch.call.view().image;
   if (!same_image || fetch.topics.empty() || fetch.topics.back().name != name ||
       fetch.topics.back().id != id) {
@@ -95,7 +95,10 @@ FetchEntry& add_entry(FetchState& fetch, const std::string& name, const Uuid& id
   const meta::Topic* topic = fetch.topics.back().known;
   FetchEntry& e = fetch.entries.emplace_back();
   e.topic = fetch.topics.size() - 1;
-  if (fetch.session) e.key = {id, name, p.partition};
+  if (kept != nullptr) {
+    e.key = kept->first;
+    kept->second.entry = fetch.entries.size() - 1;
+  }
   e.index = p.partition;
   e.from = Offset(p.fetch_offset);
   e.bytes_max = static_cast<size_t>(std::max(p.partition_max_bytes, 0));
@@ -121,9 +124,9 @@ FetchEntry& add_entry(FetchState& fetch, const std::string& name, const Uuid& id
     return e;
   }
   e.partition = *found;
-  if (fetch.by_session) {
+  if (kept != nullptr) {
     ++fetch.session->looks;
-    fetch.session->watch(e.key, e.partition, fetch.session->waiter);
+    fetch.session->watch(*kept, e.partition);
   }
   if (fetch.replica >= 0 && is_new) report_to_leader(fetch, e, p);
   if (fetch.replica >= 0) throttle(fetch, e, *topic);
@@ -141,34 +144,35 @@ bool follows_racks(const FetchState& fetch) {
 
 void add_entries(FetchState& fetch, const wire::FetchRequest& request) {
   if (fetch.replica < 0 && !request.rack_id.empty() && follows_racks(fetch)) fetch.rack = request.rack_id;
+  FetchSession* const session = fetch.session.get();
+  if (session != nullptr && !session->of_replica)
+    session->refresh(fetch.call.view().image, fetch.call.now().mono_ms);
+  const auto kept_for = [&](const FetchSession::Key& key) -> FetchSession::Kept* {
+    const auto found = session->partitions.find(key);
+    return found != session->partitions.end() ? &*found : nullptr;
+  };
   if (!fetch.incremental) {
     for (const wire::FetchRequest::FetchTopic& t : request.topics) {
       for (const wire::FetchRequest::FetchPartition& p : t.partitions)
-        add_entry(fetch, t.topic, t.topic_id, p, true);
+        add_entry(fetch, t.topic, t.topic_id, p,
+                  session != nullptr ? kept_for({t.topic_id, t.topic, p.partition}) : nullptr, true);
     }
     return;
   }
-  fetch.entries.reserve(fetch.by_session ? fetch.session->due.size() : fetch.session->partitions.size());
+  fetch.entries.reserve(session->due.size());
+  const auto add_due = [&](const FetchSession::Key& key) {
+    if (FetchSession::Kept* kept = kept_for(key)) (void)add_session_entry(fetch, *kept);
+  };
   // A session begins after the partition that had records last, so that a full answer starves none.
-  if (fetch.by_session) {
-    const auto due = [&](const FetchSession::Key& key) {
-      if (const auto kept = fetch.session->partitions.find(key); kept != fetch.session->partitions.end())
-        (void)add_session_entry(fetch, *kept);
-    };
-    const auto first = fetch.session->due.lower_bound(fetch.session->first);
-    for (auto it = first; it != fetch.session->due.end(); ++it) due(*it);
-    for (auto it = fetch.session->due.begin(); it != first; ++it) due(*it);
-    return;
-  }
-  const auto first = fetch.session->partitions.lower_bound(fetch.session->first);
-  for (auto it = first; it != fetch.session->partitions.end(); ++it) (void)add_session_entry(fetch, *it);
-  for (auto it = fetch.session->partitions.begin(); it != first; ++it) (void)add_session_entry(fetch, *it);
+  const auto first = session->due.lower_bound(session->first);
+  std::for_each(first, session->due.end(), add_due);
+  std::for_each(session->due.begin(), first, add_due);
 }
 
-FetchEntry& add_session_entry(FetchState& fetch,
-                              std::pair<const FetchSession::Key, FetchSession::Partition>& kept) {
+FetchEntry& add_session_entry(FetchState& fetch, FetchSession::Kept& kept) {
   FetchSession::Partition& p = kept.second;
-  FetchEntry& e = add_entry(fetch, p.topic, p.topic_id, p.asked, std::exchange(p.fresh, false));
+  FetchEntry& e =
+      add_entry(fetch, kept.first.topic, kept.first.topic_id, p.asked, &kept, std::exchange(p.fresh, false));
   e.told_high_watermark = p.high_watermark;
   e.told_log_start = p.log_start;
   e.told_error = p.had_error;

@@ -11,8 +11,7 @@ namespace millrace::broker {
 /// its error.
 void add_entries(FetchState& fetch, const wire::FetchRequest& request);
 /// Adds the entry for a partition of the session. The result is valid until the next entry is added.
-FetchEntry& add_session_entry(FetchState& fetch,
-                              std::pair<const FetchSession::Key, FetchSession::Partition>& kept);
+FetchEntry& add_session_entry(FetchState& fetch, FetchSession::Kept& kept);
 /// Checks the permissions again: the client chooses how long a fetch waits, and may lose them meanwhile.
 void authorize_again(FetchState& fetch);
 

@@ -15,7 +15,10 @@ using FetchReply = wire::FetchResponse;
 
 // Marks the partition as due if something is left to do. If not, the next change or request makes it due.
 void update_due(const FetchState& fetch, const FetchEntry& e) {
-  const bool left = e.from < e.offsets.log_end && e.found.bytes == 0;
+  // A consumer that has dropped an answer asks for the same records again by not naming the partition.
+  const bool left = fetch.replica >= 0 ? e.from < e.offsets.log_end && e.found.bytes == 0
+                                       : !e.known_offsets || e.from != e.offsets.high_watermark ||
+                                             e.found.bytes > 0 || e.preferred != kNoBroker;
   if (!e.partition || e.error != ErrorCode::none || e.diverging || e.refused || e.throttled || left) {
     if (fetch.session->partitions.contains(e.key)) fetch.session->due.insert(e.key);
   } else {
@@ -112,7 +115,7 @@ void respond(FetchState& fetch) {
   for (FetchEntry& e : fetch.entries) {
     const bool is_answered = !fetch.incremental || has_news(e);
     Bytes producers = is_answered && fetch.replica >= 0 ? tiered_producers_for(e, producer_bytes) : Bytes();
-    if (fetch.by_session) update_due(fetch, e);
+    if (fetch.session) update_due(fetch, e);
     if (!is_answered) continue;
     if (e.topic != last_topic) {
       last_topic = e.topic;

@@ -16,14 +16,15 @@ constexpr int64_t kWaitStepMs = 5'000;  // how often a waiting fetch checks that
 // A new high watermark waits this long for records with which it can go to a follower. That saves every second round trip.
 constexpr int64_t kWatermarkLingerMs = 20;
 
-/// A replica's fetch in a session.
+/// A fetch in a session.
 class SessionFetch {
  public:
   virtual ~SessionFetch() = default;
-  virtual void on_due(const FetchSession::Key& key) = 0;
+  /// False if the fetch has been answered.
+  virtual bool on_due(FetchSession::Kept& kept) = 0;
 };
 
-/// Notified by the partitions of a replica's session, for as long as the session lasts. Passes the changes on
+/// Notified by the partitions of a session, for as long as the session lasts. Passes the changes on
 /// to the waiting fetch, if there is one.
 class SessionWaiter final : public partition::DataWaiter {
  public:
@@ -50,10 +51,10 @@ class FetchRun final : public partition::DataWaiter,
   io::Loop& loop() override { return fetch_.call.loop(); }
 
   void start(const wire::FetchRequest& request) {
-    if (fetch_.by_session && !fetch_.session->waiter)
+    if (fetch_.session && !fetch_.session->waiter)
       fetch_.session->waiter = std::make_shared<SessionWaiter>(loop(), fetch_.session);
     add_entries(fetch_, request);
-    if (fetch_.by_session) static_cast<SessionWaiter&>(*fetch_.session->waiter).wakes(weak_from_this());
+    if (fetch_.session) static_cast<SessionWaiter&>(*fetch_.session->waiter).wakes(weak_from_this());
     look_at_all(fetch_);
     advance();
   }
@@ -71,23 +72,23 @@ class FetchRun final : public partition::DataWaiter,
     on_change(e);
   }
 
-  void on_due(const FetchSession::Key& key) override {
-    if (answered_) return;
-    const auto known =
-        std::ranges::find_if(fetch_.entries, [&](const FetchEntry& e) { return e.key == key; });
-    if (known == fetch_.entries.end()) {
-      if (const auto kept = fetch_.session->partitions.find(key); kept != fetch_.session->partitions.end())
-        on_change(add_session_entry(fetch_, *kept));
+  bool on_due(FetchSession::Kept& kept) override {
+    if (answered_) return false;
+    const size_t at = kept.second.entry;
+    if (at >= fetch_.entries.size() || fetch_.entries[at].key != kept.first) {
+      on_change(add_session_entry(fetch_, kept));
     } else {
-      if (known->partition) fetch_.session->watch(key, known->partition, fetch_.session->waiter);
-      on_change(*known);
+      if (fetch_.entries[at].partition) fetch_.session->watch(kept, fetch_.entries[at].partition);
+      on_change(fetch_.entries[at]);
     }
+    return true;
   }
 
  private:
   void on_change(FetchEntry& e) {
     if (reading_) return;  // all partitions are looked at again afterwards
-    if (advancing_ && fetch_.replica < 0 && fetch_.ready_bytes > fetch_.bytes_min) return;  // likewise
+    if (advancing_ && fetch_.replica < 0 && !fetch_.session && fetch_.ready_bytes > fetch_.bytes_min)
+      return;  // likewise
     look_again(fetch_, e);
     if (std::exchange(advancing_, true)) return;
     // One produce request or sync changes many partitions, which should share a response.
@@ -98,6 +99,9 @@ class FetchRun final : public partition::DataWaiter,
       self->advance();
     });
   }
+
+  /// A follower waits for new offsets, too, and a consumer only for records.
+  bool tells_news() const { return fetch_.session && fetch_.session->of_replica; }
 
   bool is_due() const { return satisfied() || fetch_.call.now().mono_ms >= deadline_ms_; }
 
@@ -110,19 +114,19 @@ class FetchRun final : public partition::DataWaiter,
     }
     if (!watching_) {
       watching_ = true;
-      for (size_t i = 0; i < fetch_.entries.size(); ++i) {
+      for (size_t i = 0; !fetch_.session && i < fetch_.entries.size(); ++i) {
         FetchEntry& e = fetch_.entries[i];
-        if (!e.partition || e.refused || fetch_.by_session) continue;
+        if (!e.partition || e.refused) continue;
         e.watch = fetch_.replica >= 0 ? e.partition->as_leader().watch_as_replica(shared_from_this(), i)
                                       : e.partition->watch(shared_from_this(), i);
       }
       if (fetch_.replica >= 0) fetch_.call.loop_state().parked_replicas[connection_id_] = weak_from_this();
-      if (!fetch_.by_session) {
+      if (!fetch_.session) {
         look_at_all(fetch_);  // for what changed before the watch
         return advance();
       }
     }
-    if (fetch_.by_session && std::ranges::any_of(fetch_.entries, has_news)) {
+    if (tells_news() && std::ranges::any_of(fetch_.entries, has_news)) {
       const int64_t latest_ms = fetch_.call.now().mono_ms + kWatermarkLingerMs;
       if (latest_ms < deadline_ms_ && timer_ != 0) loop().cancel(std::exchange(timer_, 0));
       deadline_ms_ = std::min(deadline_ms_, latest_ms);
@@ -212,14 +216,13 @@ class FetchRun final : public partition::DataWaiter,
   }
 
   bool satisfied() const {
-    const bool nothing_asked =
-        fetch_.by_session ? fetch_.session->partitions.empty() : fetch_.entries.empty();
+    const bool nothing_asked = fetch_.session ? fetch_.session->partitions.empty() : fetch_.entries.empty();
     if (nothing_asked || fetch_.ready_bytes >= std::max<size_t>(fetch_.bytes_min, store_waiter_ ? 1 : 0) ||
         cold_bytes_ > 0)
       return true;
     return std::ranges::any_of(fetch_.entries, [this](const FetchEntry& e) {
       if (e.error != ErrorCode::none || e.diverging || e.preferred != kNoBroker) return true;
-      return fetch_.by_session && has_news(e) && !may_linger(e);
+      return tells_news() && has_news(e) && !may_linger(e);
     });
   }
 
@@ -281,9 +284,11 @@ class FetchRun final : public partition::DataWaiter,
 
 void SessionWaiter::on_data(uint64_t tag) {
   const std::shared_ptr<FetchSession> session = session_.lock();
-  const FetchSession::Key* key = session ? session->note_change(tag) : nullptr;
-  if (key == nullptr) return;
-  if (const std::shared_ptr<SessionFetch> fetch = fetch_.lock()) fetch->on_due(FetchSession::Key(*key));
+  FetchSession::Kept* kept = session ? session->note_change(tag) : nullptr;
+  if (kept == nullptr) return;
+  const std::shared_ptr<SessionFetch> fetch = fetch_.lock();
+  // Consumers abandon sessions, whose watches would pile up in the partition. The next fetch watches it again.
+  if (!(fetch && fetch->on_due(*kept)) && !session->of_replica) FetchSession::unwatch(kept->second);
 }
 
 }  // namespace
@@ -292,13 +297,11 @@ void run_fetch(Call call, const wire::FetchRequest& request, int32_t replica, Fe
   const size_t bytes_max = std::min<size_t>(static_cast<size_t>(std::max(request.max_bytes, 0)),
                                             call.broker().config().fetch_bytes_max);
   const int64_t deadline_ms = call.now().mono_ms + std::max(request.max_wait_ms, 0);
-  const bool by_session = opened.session && opened.session->of_replica;
   FetchState fetch{.call = std::move(call),
                    .replica = replica,
                    .replica_epoch = BrokerEpoch(request.replica_state.replica_epoch),
                    .session = std::move(opened.session),
                    .incremental = opened.incremental,
-                   .by_session = by_session,
                    .isolation = replica >= 0                   ? partition::Isolation::replica
                                 : request.isolation_level == 1 ? partition::Isolation::read_committed
                                                                : partition::Isolation::read_uncommitted,

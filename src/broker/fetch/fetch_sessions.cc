@@ -15,7 +15,8 @@ constexpr int16_t kSessionsVersion = 7;
 constexpr int16_t kTopicIdsVersion = 13;
 constexpr size_t kPartitionsMax = 200'000;      // of one session; larger fetches are served without one
 constexpr size_t kClientBytesMax = 256u << 20;  // of the sessions of all clients on a loop
-constexpr size_t kPartitionBytes = 320;         // without the topic's name, which is kept twice
+constexpr size_t kPartitionBytes = 480;         // without the topic's name, which is kept twice
+constexpr int64_t kRefreshMs = 1'000;
 
 // Adds the partitions that the request names, and removes those that it forgets.
 void update(FetchSession& session, const wire::FetchRequest& request) {
@@ -23,14 +24,12 @@ void update(FetchSession& session, const wire::FetchRequest& request) {
     session.name_bytes_max = std::max(session.name_bytes_max, t.topic.size());
     for (const auto& p : t.partitions) {
       FetchSession::Partition& kept = session.partitions[{t.topic_id, t.topic, p.partition}];
-      kept.topic = t.topic;
-      kept.topic_id = t.topic_id;
       // A follower drops the answer that was on its way when the leader epoch changed.
       if (session.of_replica && kept.asked.current_leader_epoch != p.current_leader_epoch)
         kept.high_watermark.reset();
       kept.asked = p;
       kept.fresh = true;
-      if (session.of_replica) session.due.insert({t.topic_id, t.topic, p.partition});
+      session.due.insert({t.topic_id, t.topic, p.partition});
     }
   }
   for (const auto& t : request.forgotten_topics_data) {
@@ -57,23 +56,28 @@ void FetchSession::unwatch(Partition& p) {
   p.watched = nullptr;
 }
 
-void FetchSession::watch(const Key& key, const std::shared_ptr<partition::Partition>& partition,
-                         const std::shared_ptr<partition::DataWaiter>& told) {
-  const auto it = partitions.find(key);
-  if (it == partitions.end()) return;
-  Partition& p = it->second;
+void FetchSession::watch(Kept& kept, const std::shared_ptr<partition::Partition>& partition) {
+  Partition& p = kept.second;
   if (p.watched == partition) return partition->rearm(p.watch);
   unwatch(p);
-  if (p.tag == 0) by_tag_.emplace(p.tag = ++last_tag_, key);
+  if (p.tag == 0) by_tag_.emplace(p.tag = ++last_tag_, &kept);
   p.watched = partition;
-  p.watch = partition->as_leader().watch_as_replica(told, p.tag);
+  p.watch =
+      of_replica ? partition->as_leader().watch_as_replica(waiter, p.tag) : partition->watch(waiter, p.tag);
 }
 
-const FetchSession::Key* FetchSession::note_change(uint64_t tag) {
+FetchSession::Kept* FetchSession::note_change(uint64_t tag) {
   const auto it = by_tag_.find(tag);
   if (it == by_tag_.end()) return nullptr;
-  due.insert(it->second);
-  return &it->second;
+  due.insert(it->second->first);
+  return it->second;
+}
+
+void FetchSession::refresh(const std::shared_ptr<const meta::Image>& image, int64_t now_mono_ms) {
+  if (refreshed_for_.lock() == image && now_mono_ms - refreshed_ms_ < kRefreshMs) return;
+  refreshed_for_ = image;
+  refreshed_ms_ = now_mono_ms;
+  for (const auto& [key, p] : partitions) due.insert(due.end(), key);
 }
 
 void FetchSession::forget(const Key& key) {

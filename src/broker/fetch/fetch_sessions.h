@@ -3,10 +3,10 @@
 // No clock is used: the time is a parameter. If a session is not found (it was evicted, or the client came
 // back on another loop), the client has to send one full fetch.
 //
-// A follower's session watches its partitions for changes. An answer examines only the partitions that the
+// A session watches its partitions for changes. An answer examines only the partitions that the
 // request names, that changed since the last answer, or that the last answer could not serve (because of an
 // error, a throttle or the size limit, for example). Partitions without changes cost nothing, however many
-// there are.
+// there are. A consumer's session also examines all its partitions now and then; see refresh().
 #pragma once
 
 #include <cstdint>
@@ -24,12 +24,14 @@
 #include "partition/partition.h"
 #include "wire/messages/fetch.h"
 
+namespace millrace::meta {
+class Image;
+}
+
 namespace millrace::broker {
 
 struct FetchSession {
   struct Partition {
-    std::string topic;  // used below Fetch version 13
-    Uuid topic_id;
     wire::FetchRequest::FetchPartition asked;
     // The values last sent for this partition; unset if none was sent yet.
     std::optional<int64_t> high_watermark;
@@ -39,6 +41,7 @@ struct FetchSession {
     std::shared_ptr<partition::Partition> watched;
     partition::DataWatches::Id watch = 0;
     uint64_t tag = 0;
+    size_t entry = 0;  // its place in FetchState::entries, if the latest fetch has it
   };
   struct Key {
     Uuid topic_id;      // from Fetch version 13 on
@@ -51,13 +54,16 @@ struct FetchSession {
   ~FetchSession();
   FetchSession(const FetchSession&) = delete;
   FetchSession& operator=(const FetchSession&) = delete;
-  /// Watches `partition` as the entry `key`: from now on `waiter` is notified of each change, with a tag for
-  /// note_change().
-  void watch(const Key& key, const std::shared_ptr<partition::Partition>& partition,
-             const std::shared_ptr<partition::DataWaiter>& waiter);
-  /// Marks the entry with this tag as changed (see `due`) and returns its key; nullptr if the entry was
-  /// removed from the session.
-  const Key* note_change(uint64_t tag);
+  using Kept = std::pair<const Key, Partition>;
+  /// Watches `partition` for this entry: from now on `waiter` is notified of each change, with a tag for note_change().
+  void watch(Kept& kept, const std::shared_ptr<partition::Partition>& partition);
+  static void unwatch(Partition& p);
+  /// Marks the entry with this tag as changed (see `due`) and returns it; nullptr if the entry was removed from the
+  /// session.
+  Kept* note_change(uint64_t tag);
+  /// Makes all entries due if the metadata have changed, or if that was long ago. No partition reports a changed
+  /// ACL, a new log start or a better replica to read from.
+  void refresh(const std::shared_ptr<const meta::Image>& image, int64_t now_mono_ms);
   void forget(const Key& key);
 
   std::string principal;  // for other principals the session does not exist
@@ -72,15 +78,15 @@ struct FetchSession {
   /// The partition with which the next answer begins, so that the byte limit does not always exclude the same
   /// partitions.
   Key first;
-  std::set<Key> due;                              // replicas only: the entries that the next answer looks at
-  std::shared_ptr<partition::DataWaiter> waiter;  // replicas only
-  uint64_t looks = 0;                             // total number of entries examined for responses
+  std::set<Key> due;  // the entries that the next answer looks at
+  std::shared_ptr<partition::DataWaiter> waiter;
+  uint64_t looks = 0;  // total number of entries examined for responses
 
  private:
-  static void unwatch(Partition& p);
-
-  std::unordered_map<uint64_t, Key> by_tag_;
+  std::unordered_map<uint64_t, Kept*> by_tag_;
   uint64_t last_tag_ = 0;
+  std::weak_ptr<const meta::Image> refreshed_for_;
+  int64_t refreshed_ms_ = 0;
 };
 
 class FetchSessions {

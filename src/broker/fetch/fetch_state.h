@@ -61,7 +61,6 @@ struct FetchState {
   BrokerEpoch replica_epoch;
   std::shared_ptr<FetchSession> session;  // may be null
   bool incremental = false;               // KIP-227: only partitions with news are answered
-  bool by_session = false;                // a replica's session, which has the list of due partitions
   partition::Isolation isolation{};
   size_t bytes_max = 0;
   size_t bytes_min = 0;

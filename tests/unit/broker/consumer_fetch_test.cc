@@ -1,4 +1,6 @@
 // A consumer's fetches: when they are answered, and with how much.
+#include <deque>
+
 #include "broker_rig.h"
 #include "support/partition_rig.h"
 #include "wire/messages/fetch.h"
@@ -58,7 +60,95 @@ struct ReadRig : BrokerRig {
   }
 };
 
+/// A consumer with a session of many partitions, which is at the end of all of them.
+struct ConsumerSessionRig : BrokerRig {
+  static constexpr size_t kPartitions = 40;
+  using Indexes = std::vector<int32_t>;
+  std::deque<partition::rig::Rig> doors;
+  int32_t session = 0;
+  int32_t epoch = 0;
+
+  ConsumerSessionRig() {
+    auto hosted = std::make_shared<HostedTopic>();
+    hosted->id = topic;
+    std::map<int32_t, int64_t> all;
+    for (size_t i = 0; i < kPartitions; ++i) {
+      add_partition(1);
+      doors.emplace_back().lead();
+      hosted->partitions.push_back(doors.back().partition);
+      all[static_cast<int32_t>(i)] = 0;
+    }
+    auto v = view();
+    v->hosted.insert_or_assign(topic, std::move(hosted));
+    show(v);
+    session = fetch(all, 0)->value().session_id;
+  }
+  std::shared_ptr<std::optional<wire::FetchResponse>> fetch(const std::map<int32_t, int64_t>& offsets = {},
+                                                            int32_t wait_ms = kWaitMs) {
+    wire::FetchRequest r;
+    r.max_wait_ms = wait_ms;
+    r.min_bytes = 1;
+    r.max_bytes = 1 << 20;
+    r.session_id = session;
+    r.session_epoch = epoch++;
+    if (!offsets.empty()) r.topics.emplace_back().topic = "orders";
+    for (const auto& [index, offset] : offsets) {
+      auto& p = r.topics.front().partitions.emplace_back();
+      p.partition = index;
+      p.fetch_offset = offset;
+      p.partition_max_bytes = 1 << 20;
+    }
+    return ask(std::move(r), kFetchVersion);
+  }
+  void append(size_t index) {
+    (void)doors[index].append();
+    doors[index].run_all();
+    loop.settle();
+  }
+  static Indexes with_records(const std::optional<wire::FetchResponse>& response) {
+    Indexes found;
+    for (const auto& t : response.value().responses) {
+      for (const auto& p : t.partitions) {
+        if (!p.records.view.empty()) found.push_back(p.partition_index);
+      }
+    }
+    return found;
+  }
+  uint64_t looks() { return broker.loop_state(0).fetch_sessions.looks(session); }
+};
+
 }  // namespace
+
+TEST_CASE("a consumer's session looks only at the partitions that have changed", "[fetch]") {
+  ConsumerSessionRig r;
+  using Indexes = ConsumerSessionRig::Indexes;
+  const auto woken = r.fetch();
+  CHECK_FALSE(woken->has_value());
+  r.append(5);
+  CHECK(r.with_records(*woken) == Indexes{5});
+  r.append(9);  // while no fetch waits
+  CHECK(r.with_records(*r.fetch({{5, 1}})) == Indexes{9});
+  CHECK(r.with_records(*r.fetch()) == Indexes{9});  // its offset has not advanced
+  const auto again = r.fetch({{9, 1}});
+  CHECK_FALSE(again->has_value());
+  r.append(9);
+  CHECK(r.with_records(*again) == Indexes{9});
+  CHECK(r.looks() == r.kPartitions + 5);
+}
+
+TEST_CASE("a consumer's session looks at all partitions when the metadata change", "[fetch]") {
+  ConsumerSessionRig r;
+  auto changed = r.view();
+  changed->hosted.erase(r.topic);
+  r.show(changed);
+  CHECK(r.fetch()->value().responses.at(0).partitions.size() == r.kPartitions);
+}
+
+TEST_CASE("an abandoned session stops watching a partition that changes", "[fetch]") {
+  ConsumerSessionRig r;
+  r.append(3);
+  CHECK(r.doors[3].partition->usage().data_watches == 0);
+}
 
 TEST_CASE("whole batches that do not quite fill a limit are answered at once", "[fetch]") {
   ReadRig r;

@@ -138,7 +138,7 @@ TEST_CASE("the epoch comes round to one", "[sessions]") {
 
 TEST_CASE("one user's sessions leave memory for those of others", "[sessions]") {
   SessionRig rig;
-  std::vector<int32_t> partitions(100'000);
+  std::vector<int32_t> partitions(84'000);
   std::iota(partitions.begin(), partitions.end(), 0);
   wire::FetchRequest large = fetch_of(0, 0, partitions);
   large.topics[0].topic = std::string(249, 't');
