@@ -60,7 +60,7 @@ class Upgrade:
             if node.number == 2:
                 (
                     self.cluster.folder / "killed"
-                ).touch()  # librdkafka may now report ALL_BROKERS_DOWN: see docs/operating/upgrades.md
+                ).touch()  # librdkafka may now report ALL_BROKERS_DOWN: see docs/operating/troubleshooting.md
                 node.kill()  # the previous release must also recover the files of the new one
             self.restart(node, self.previous)
             (self.cluster.folder / "killed").unlink(missing_ok=True)

@@ -19,7 +19,12 @@ from lib.protocol.messages import APIS, Codec, ask, errors, within
 TOPIC_KEY = "describeConfigs of a topic/entries/"
 # (the outcome's path, Millrace's value, Kafka's value, why), the first three as regular expressions. "-": there is no such outcome.
 MEANT = [
-    (r".*clientInstanceId", "id", "null", "Millrace accepts the metrics of clients without a plug-in (docs/operating/quotas.md)"),
+    (
+        r".*clientInstanceId",
+        "id",
+        "null",
+        "Millrace accepts the metrics of clients without a plug-in (docs/reference/metrics.md)",
+    ),
     (
         r"Admin.abortTransaction of a living one/all",
         "!ConcurrentTransactionsException",

@@ -1,5 +1,5 @@
 """What hostile clients cost a broker: requests of many small elements, highly compressed batches, connections that do not log in,
-idle connections, and a flood of new and slow ones. docs/operating/quotas.md has the figures.
+idle connections, and a flood of new and slow ones. docs/reference/limits.md has the figures.
 
 The long form has the full sizes, and also judges CPU time and latency. It needs 20,000 file descriptors and a quiet machine.
 """
