@@ -95,6 +95,13 @@ connect::SourceOffset KnownTables::to_offset() const {
   return {partition, serde::dump_json(offset)};
 }
 
+Status KnownTables::amend_stored(connect::SourceContext& context, const std::string& prefix,
+                                 const std::function<void(KnownTables&)>& edit) {
+  KnownTables stored = load(context, prefix);
+  edit(stored);
+  return context.store({{stored.to_offset()}});
+}
+
 Backfill::Backfill(const service::Options& options, connect::SourceContext& context, ChangeLog& log,
                    Recorder& recorder, Survey& survey, const SnapshotScope& scope, KnownTables& known)
     : context_(context),
@@ -162,22 +169,22 @@ Result<database::Connection*> Backfill::reader() {
   return reader_.get();
 }
 
-Result<std::optional<bool>> Backfill::must_empty_copies(const TableName& table, bool is_first) {
+Result<CopiedRows> Backfill::decide_copied_rows(const TableName& table, bool is_first) {
   using enum Survey::EarlierRows;
-  if (known_.cleared.contains(table.text())) return std::optional(false);
+  if (known_.cleared.contains(table.text())) return CopiedRows::none;
   TRY_ASSIGN(const Survey::EarlierRows rows, survey_.earlier_rows(table));
-  if (rows == lasting || (rows == unknown && !is_first)) return std::optional<bool>();
-  return std::optional(rows == removable);
+  if (rows == lasting || (rows == unknown && !is_first)) return CopiedRows::repeated;
+  return rows == removable ? CopiedRows::truncated : CopiedRows::none;
 }
 
 Status Backfill::stop_before_repeats(std::span<const std::string> tables) {
-  KnownTables stored = KnownTables::load(context_, recorder_.prefix());
-  for (const std::string& table : tables) {
-    stored.cleared.insert(table);
-    stored.missed.insert(table);
-    if (stored.complete) stored.complete->erase(table);
-  }
-  TRY(context_.store({{stored.to_offset()}}));
+  TRY(KnownTables::amend_stored(context_, recorder_.prefix(), [&](KnownTables& stored) {
+    for (const std::string& table : tables) {
+      stored.cleared.insert(table);
+      stored.missed.insert(table);
+      if (stored.complete) stored.complete->erase(table);
+    }
+  }));
   return Error(ErrorCode::invalid_config,
                fmt::format("a snapshot would repeat rows of {}, which has no key, and the transforms or "
                            "skipped.operations allow no truncation before it. When the sinks have caught up, "
@@ -188,9 +195,8 @@ Status Backfill::stop_before_repeats(std::span<const std::string> tables) {
 Status Backfill::forget_cleared(const TableName& table) {
   if (known_.cleared.erase(table.text()) == 0) return {};
   known_.has_changed = true;
-  KnownTables stored = KnownTables::load(context_, recorder_.prefix());
-  stored.cleared.erase(table.text());
-  return context_.store({{stored.to_offset()}});
+  return KnownTables::amend_stored(context_, recorder_.prefix(),
+                                   [&](KnownTables& stored) { stored.cleared.erase(table.text()); });
 }
 
 bool Backfill::is_in_snapshot(const Table& table) const {
@@ -203,9 +209,9 @@ void Backfill::follow(const Table& table, const Change* change, bool is_recorded
   if (chunk_) chunk_->follow(table, change, is_recorded);
   if (overlap_) {
     overlap_->has_changed |= !blocking_ && is_recorded && table.name == overlap_->table;
-  } else if (is_recorded && !queue_.empty() && queue_.front().empties_copies == false &&
+  } else if (is_recorded && !queue_.empty() && queue_.front().copied == CopiedRows::none &&
              queue_.front().name.text() == table.name) {
-    queue_.front().empties_copies.reset();  // the topic has its first record now
+    queue_.front().copied = CopiedRows::undecided;  // the topic has its first record now
   }
   if (!table.is_signal_table || !obeys_table_ || recorder_.is_replaying() || change == nullptr ||
       change->operation != Change::Operation::insert)
@@ -403,8 +409,8 @@ Status Backfill::begin_batch() {
   if (std::exchange(wants_topic_ends_, false) && !queue_.empty()) {
     TableRead& first = queue_.front();
     if (survey_.is_keyless(first.name)) {
-      TRY_ASSIGN(first.empties_copies, must_empty_copies(first.name, false));
-      if (!first.empties_copies) return stop_before_repeats({{first.name.text()}});
+      TRY_ASSIGN(first.copied, decide_copied_rows(first.name, false));
+      if (first.copied == CopiedRows::repeated) return stop_before_repeats({{first.name.text()}});
     } else {
       TRY_ASSIGN(first.topic_ends, survey_.topic_ends(first.name));
       first.has_lost_rows = false;
@@ -463,8 +469,9 @@ Status Backfill::read_chunk() {
   TRY_ASSIGN(database::Connection* const connection, reader());
   TRY_ASSIGN(const bool has_begun, log_.begin_after_emitted(*connection));
   if (!has_begun) return {};
+  const bool is_decided = read.copied != CopiedRows::undecided;
   bool is_exact = false;
-  if (read.empties_copies) {
+  if (is_decided) {
     if (recorder_.in_transaction()) return connection->commit();
     TRY_ASSIGN(is_exact, log_.locate_reader(reader_, read.name));
   }
@@ -479,14 +486,14 @@ Status Backfill::read_chunk() {
   wants_topic_ends_ = !read.topic_ends && read.cursor.empty() && read.filter.empty() &&
                       survey_.can_find_stale_keys(read.name);
   if (survey_.is_keyless(read.name)) {
-    wants_topic_ends_ = !read.empties_copies && is_whole(read);
-    if (read.empties_copies) read.cursor.clear();
+    wants_topic_ends_ = !is_decided && is_whole(read);
+    if (is_decided) read.cursor.clear();
   }
   if (wants_topic_ends_) return connection->commit();
   if (read.blocks || scan->cursor.empty() || scan->table->shape.key.empty()) {
     // With transaction.boundary=connector, nothing could be committed until the snapshot ends.
     if (recorder_.in_transaction()) return connection->commit();
-    if (read.empties_copies && survey_.is_keyless(read.name)) {
+    if (is_decided && survey_.is_keyless(read.name)) {
       TRY(forget_cleared(read.name));
       overlap_ = {.table = read.name.text(), .is_exact = is_exact, .began_ms = context_.wall_ms()};
     }
@@ -533,7 +540,8 @@ Result<bool> Backfill::pass_overlap() {
   }
   if (!log_.has_reached_mark()) return false;
   overlap_.reset();
-  if (queue_.front().empties_copies) end_reading();  // unless rewind() has asked for another snapshot
+  // Unless rewind() has asked for another snapshot.
+  if (queue_.front().copied != CopiedRows::undecided) end_reading();
   return true;
 }
 

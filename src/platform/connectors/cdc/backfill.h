@@ -14,6 +14,10 @@ namespace millrace::connectors::cdc {
 struct KnownTables {
   static KnownTables load(const connect::SourceContext& context, const std::string& prefix);
   connect::SourceOffset to_offset() const;
+  /// Edits the stored lists, and stores them at once. The task's own lists may have tables whose last rows are not
+  /// acknowledged yet.
+  static Status amend_stored(connect::SourceContext& context, const std::string& prefix,
+                             const std::function<void(KnownTables&)>& edit);
 
   std::string partition;
   std::optional<std::set<std::string>> complete{};  ///< nothing after Debezium, which keeps no such list
@@ -52,9 +56,8 @@ class Backfill {
 
   // For the snapshot of a whole table without a key, also the first one.
 
-  /// Whether it must begin with a truncation. Nothing if it would repeat rows. Needs an empty batch. `is_first`: the
-  /// connector has no earlier position.
-  Result<std::optional<bool>> must_empty_copies(const TableName& table, bool is_first);
+  /// Never `undecided`. Needs an empty batch. `is_first`: the connector has no earlier position.
+  Result<CopiedRows> decide_copied_rows(const TableName& table, bool is_first);
   /// Always fails, and tells the user to delete the rows from the copies. The next task then takes the snapshots.
   Status stop_before_repeats(std::span<const std::string> tables);
   /// If this snapshot is interrupted, the user has to delete its rows again.

@@ -73,7 +73,7 @@ void TableRead::rewind() {
   rows = 0;
   topic_ends.reset();
   is_read = false;
-  empties_copies.reset();
+  copied = CopiedRows::undecided;
 }
 
 void TableRead::adapt(TableScan& scan) {
@@ -143,7 +143,7 @@ Status Snapshot::begin() {
   for (Planned& table : tables_) {
     TRY_ASSIGN(const std::unique_ptr<TableScan> scan, log_.scan(*idle_.front(), table.read.name));
     table.estimated_rows = scan ? scan->estimated_rows : 0;
-    if (scan && table.read.empties_copies.value_or(false) && scan->table->key_schema == nullptr)
+    if (scan && table.read.copied == CopiedRows::truncated && scan->table->key_schema == nullptr)
       TRY(recorder_.truncate(*scan->table, log_.snapshot_source(table.read.name, false)));
   }
   has_begun_ = true;
@@ -216,7 +216,8 @@ Status Snapshot::fill() {
     if (source.is_null()) source = source_for(table, "true");
     TRY_ASSIGN(Value* const place, recorder_.read(*range.scan->table, row, source, bytes));
     // Debezium has no `first` if the first table is empty. Those without a key were only moved to the front.
-    const bool is_first = rows_ == 0 && (table == 0 || tables_[table - 1].read.empties_copies.has_value());
+    const bool is_first =
+        rows_ == 0 && (table == 0 || tables_[table - 1].read.copied != CopiedRows::undecided);
     if (read.rows++ == 0) *place = source_for(table, is_first ? "first" : "first_in_data_collection");
     ++rows_;
     is_full = recorder_.is_full();

@@ -26,6 +26,14 @@ struct SnapshotScope {
   std::map<std::string, std::string> statements{};
 };
 
+/// What the snapshot of a whole table without a key does about the rows that the copies already have.
+enum class CopiedRows : uint8_t {
+  undecided,  ///< also for every other snapshot
+  none,
+  truncated,  ///< the snapshot begins with a truncation
+  repeated,   ///< no truncation can remove them, so the snapshot must not begin
+};
+
 /// A table that is to be read, and how far that has come.
 struct TableRead {
   /// Nothing if `json` is not from to_json().
@@ -52,9 +60,8 @@ struct TableRead {
   int64_t rows = 0;                   ///< emitted
   /// Where the table's topic ended before the first row. The keys without a later record get tombstones at the end.
   std::optional<std::string> topic_ends{};
-  bool is_read = false;  ///< only these tombstones are left
-  /// For a table without a key: whether its topic has records, which a truncation must then cancel. It is not stored.
-  std::optional<bool> empties_copies{};
+  bool is_read = false;                       ///< only these tombstones are left
+  CopiedRows copied = CopiedRows::undecided;  ///< is not stored
 };
 
 /// Decodes a row of TableRead::statement(), and adds its size to `bytes`.

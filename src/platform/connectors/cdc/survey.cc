@@ -32,6 +32,7 @@ Status Survey::note(const Table& table) {
 }
 
 void Survey::note_treatment(const TableName& table, std::span<const ColumnName> columns) {
+  are_treatments_noted_ = true;
   treatments_.erase(table.text());
   if (std::string treatment = recorder_.rules().treatment(table, columns); !treatment.empty())
     treatments_[table.text()] = std::move(treatment);

@@ -26,6 +26,8 @@ class Survey {
 
   /// TableRules::treatment() of each table that has one, and TableRules::treating_settings() under the empty name.
   const std::map<std::string, std::string>& treatments() const { return treatments_; }
+  /// Whether treatments() may have changed since the last call.
+  bool take_treatments_noted() { return std::exchange(are_treatments_noted_, false); }
   /// Whether the settings have changed since `earlier`, so that the table's records have other fields, masks or keys.
   bool is_treated_differently(const TableName& table,
                               const std::map<std::string, std::string>& earlier) const;
@@ -76,6 +78,7 @@ class Survey {
   std::map<std::string, TableName> names_;
   std::set<std::string> keyless_;
   std::map<std::string, std::string> treatments_;
+  bool are_treatments_noted_ = true;
   std::vector<TableName> expired_;
 };
 

@@ -47,9 +47,8 @@ class CaptureTask final : public connect::SourceTask {
     context_.trace().warn("taking a new snapshot: {}", filled.error().message);
     if (known_.complete) known_.stale.insert(known_.complete->begin(), known_.complete->end());
     known_.stale.insert(known_.missed.begin(), known_.missed.end());
-    KnownTables stored = KnownTables::load(context_, recorder_->prefix());
-    stored.stale = known_.stale;
-    TRY(context_.store({{stored.to_offset()}}));
+    TRY(KnownTables::amend_stored(context_, recorder_->prefix(),
+                                  [&](KnownTables& stored) { stored.stale = known_.stale; }));
     TRY(context_.store({{{partition_, ""}}}));
     TRY(context_.store({{{std::string(connect::kRefusalPartition), ""}}}));
     return connect::unavailable(filled.error().message);
@@ -112,9 +111,8 @@ class CaptureTask final : public connect::SourceTask {
     if (known_.stale.size() >= kStaleTablesMax) return {};
     known_.stale.insert(table.text());
     known_.has_changed = true;
-    KnownTables stored = KnownTables::load(context_, recorder_->prefix());
-    stored.stale.insert(table.text());
-    return context_.store({{stored.to_offset()}});
+    return KnownTables::amend_stored(context_, recorder_->prefix(),
+                                     [&](KnownTables& stored) { stored.stale.insert(table.text()); });
   }
 
   /// Stops the task once for each table whose lost rows no snapshot can delete. KnownTables::stale has the table by then.
@@ -141,17 +139,16 @@ class CaptureTask final : public connect::SourceTask {
           table.text());
       return {};
     }
-    // `known_` may have tables whose last rows are not acknowledged yet.
-    KnownTables stored = KnownTables::load(context_, recorder_->prefix());
-    stored.gaps = ++known_.gaps;
-    for (KnownTables* known : {&stored, &known_}) {
-      if (known->complete) known->complete->erase(table.text());
-      known->missed.insert(table.text());
-      known->topic_ends.erase(table.text());
-    }
+    const auto miss = [&, gaps = known_.gaps + 1](KnownTables& known) {
+      known.gaps = gaps;
+      if (known.complete) known.complete->erase(table.text());
+      known.missed.insert(table.text());
+      known.topic_ends.erase(table.text());
+    };
+    miss(known_);
     known_.has_changed = true;
     if (backfill_) backfill_->rewind(table);
-    return context_.store({{stored.to_offset()}});
+    return KnownTables::amend_stored(context_, recorder_->prefix(), miss);
   }
 
   void note_complete(const TableName& table) {
@@ -270,14 +267,13 @@ class CaptureTask final : public connect::SourceTask {
 
   /// For a first snapshot that was interrupted. Fails if it cannot continue; the next task then finds no position.
   Status abandon_if_keyless(std::span<const TableName> captured) {
-    std::vector<std::string> unread, repeated;
+    std::vector<std::string> unread, repeated, stale;
     std::vector<TableName> keyless;
-    KnownTables stored = KnownTables::load(context_, recorder_->prefix());
     for (const TableName& table : captured) {
       const bool is_complete = known_.complete && known_.complete->contains(table.text());
       if (!scope_.includes(table)) continue;
       if (!survey_->is_keyless(table)) {
-        if (is_complete) stored.stale.insert(table.text());  // the new position skips its deletes
+        if (is_complete) stale.push_back(table.text());  // the new position skips its deletes
         continue;
       }
       if (!is_complete) unread.push_back(table.text());
@@ -285,10 +281,11 @@ class CaptureTask final : public connect::SourceTask {
     }
     if (unread.empty()) return {};
     for (const TableName& table : keyless) {
-      TRY_ASSIGN(const std::optional<bool> empties, backfill_->must_empty_copies(table, false));
-      if (!empties) repeated.push_back(table.text());
+      TRY_ASSIGN(const CopiedRows copied, backfill_->decide_copied_rows(table, false));
+      if (copied == CopiedRows::repeated) repeated.push_back(table.text());
     }
-    TRY(context_.store({{stored.to_offset()}}));
+    TRY(KnownTables::amend_stored(context_, recorder_->prefix(),
+                                  [&](KnownTables& stored) { stored.stale.insert_range(stale); }));
     TRY(context_.store({{{partition_, ""}}}));
     if (repeated.empty())
       return connect::unavailable(
@@ -332,8 +329,8 @@ class CaptureTask final : public connect::SourceTask {
       if (known_.complete->contains(name)) continue;
       unread.push_back({.name = table, .filter = scope_.statement(table)});
       if (survey_->is_keyless(table)) {
-        TRY_ASSIGN(unread.back().empties_copies, backfill_->must_empty_copies(table, true));
-        if (!unread.back().empties_copies) repeated.push_back(name);
+        TRY_ASSIGN(unread.back().copied, backfill_->decide_copied_rows(table, true));
+        if (unread.back().copied == CopiedRows::repeated) repeated.push_back(name);
         continue;
       }
       if (!interrupted || interrupted->name.text() != name || !unread.back().filter.empty()) continue;
@@ -344,7 +341,7 @@ class CaptureTask final : public connect::SourceTask {
     if (!repeated.empty()) TRY(backfill_->stop_before_repeats(repeated));
     for (const TableRead& read : unread) TRY(backfill_->forget_cleared(read.name));
     std::ranges::stable_partition(unread,
-                                  [](const TableRead& read) { return read.empties_copies.has_value(); });
+                                  [](const TableRead& read) { return read.copied != CopiedRows::undecided; });
     if (!unread.empty())
       snapshot_at_ = offset.contains("snapshot_at") ? unread.front().to_json() : serde::Json::object();
     return unread;
@@ -401,7 +398,7 @@ class CaptureTask final : public connect::SourceTask {
       offset_ = std::move(text);
       batch.offsets.push_back({partition_, offset_});
     }
-    if (known_.treatments != survey_->treatments()) {
+    if (survey_->take_treatments_noted() && known_.treatments != survey_->treatments()) {
       known_.treatments = survey_->treatments();
       known_.has_changed = true;
     }
