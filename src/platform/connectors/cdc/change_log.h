@@ -51,8 +51,9 @@ class ChangeLog {
   /// read yet. Errors: also offset_out_of_range, if the server no longer has the changes, with what to do.
   virtual Status start_at(const serde::Json& offset) = 0;
 
-  /// False if the readers of start_at_end() may also see some later changes.
-  virtual bool is_start_exact() const { return true; }
+  /// Whether the readers of start_at_end() may have seen the change that read() is emitting. That happens only if their exact
+  /// position could not be found. The offset keeps this knowledge for later tasks.
+  virtual bool may_repeat_first_snapshot() const { return false; }
 
   /// A session for snapshots, with the settings that TableScan::decode() expects. Also runs heartbeat.action.query.
   virtual Result<std::unique_ptr<database::Connection>> open_reader() = 0;

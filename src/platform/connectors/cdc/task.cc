@@ -80,8 +80,12 @@ class CaptureTask final : public connect::SourceTask {
 
   void listen() {
     recorder_->listener = {
-        .on_change = [this](const Table& table, const Change* change,
-                            bool is_recorded) { backfill_->follow(table, change, is_recorded); },
+        .on_change =
+            [this](const Table& table, const Change* change, bool is_recorded) {
+              backfill_->follow(table, change, is_recorded);
+              if (is_recorded && table.key_schema == nullptr && log_->may_repeat_first_snapshot())
+                repeated_.try_emplace(table.name, table.shape.name);
+            },
         .is_in_snapshot = [this](const Table& table) { return backfill_->is_in_snapshot(table); },
         .on_keyless_truncation = [this](const TableName& table) { return survey_->check_truncation(table); },
         .on_created = [this](const TableName& table) { note_complete(table); },
@@ -250,11 +254,6 @@ class CaptureTask final : public connect::SourceTask {
       }
       TRY(context_.store({{known_.to_offset()}}));
       TRY(log_->start_at_end(readers));
-      for (const TableName& table : captured) {
-        // The stream may repeat rows of this snapshot, so a second one has to replace them.
-        if (!log_->is_start_exact() && mode_ != "initial_only" && survey_->is_keyless(table))
-          TRY(recorder_->joined(table));
-      }
       TRY(context_.store({{{partition_, serde::dump_json(snapshot_offset())}}}));
     }
     if (!known_.complete) known_.complete.emplace();
@@ -365,6 +364,10 @@ class CaptureTask final : public connect::SourceTask {
     TRY(survey_->carry_out_truncations());
     TRY(backfill_->begin_batch());
     if (!backfill_->blocks()) TRY(log_->read(backfill_->is_busy() ? kBusyWaitMs : kIdleWaitMs));
+    // A second snapshot replaces the rows that the copies may now have twice.
+    for (const auto& [name, table] : std::exchange(repeated_, {})) {
+      if (survey_->is_keyless(table) && !known_.missed.contains(name)) TRY(recorder_->joined(table));
+    }
     if (!recorder_->truncations().empty()) return {};
     TRY(backfill_->step());
     if (heartbeat_interval_ms_ == 0 || std::abs(context_.wall_ms() - heartbeat_ms_) < heartbeat_interval_ms_)
@@ -455,6 +458,8 @@ class CaptureTask final : public connect::SourceTask {
   SnapshotScope scope_;
   KnownTables known_;
   std::vector<TableName> unreported_losses_;
+  std::map<std::string, TableName>
+      repeated_;  // the latest read may have repeated rows of their first snapshot
   std::unique_ptr<Recorder> recorder_;
   std::unique_ptr<ChangeLog> log_;
   std::optional<Survey> survey_;

@@ -69,7 +69,9 @@ class BinlogChangeLog final : public ChangeLog {
     gtids_ = std::move(start.gtids);
     starts_by_gtid_ = gtids_ && !gtids_->empty();
     unix_micros_ = context_.wall_ms() * 1000;
-    is_start_exact_ = start.is_exact;
+    if (!start.is_exact && !readers.empty()) {
+      TRY_ASSIGN(repeats_until_, server_->end_of_log());
+    }
     if (!start.is_exact && starts_by_gtid_) TRY(locate_start());
     TRY(identify_start());
     // A virtual machine that is restored with its memory goes on in the same file.
@@ -77,7 +79,7 @@ class BinlogChangeLog final : public ChangeLog {
     return load_catalog({});
   }
 
-  bool is_start_exact() const override { return is_start_exact_; }
+  bool may_repeat_first_snapshot() const override { return position_ < repeats_until_; }
 
   Status start_at(const serde::Json& offset) override {
     const std::optional<int64_t> version = serde::integer_member(offset, Catalog::kVersionMember);
@@ -100,6 +102,10 @@ class BinlogChangeLog final : public ChangeLog {
     const bool is_of_earlier_release = version && lineage_.file_created == 0;
     TRY_ASSIGN(const bool has_same_files,
                check_lineage(*server_, lineage_, position_, starts_by_gtid_ ? &*gtids_ : nullptr, sources_));
+    repeats_until_ = {serde::text_member(offset, "repeats_file"), offset_number(offset, "repeats_pos")};
+    if (!has_same_files && !repeats_until_.file.empty()) {
+      TRY_ASSIGN(repeats_until_, server_->end_of_log());
+    }
     if (!has_same_files) {
       interrupted_.reset();
       if (lineage_.last) lineage_.last->start = {};
@@ -172,6 +178,8 @@ class BinlogChangeLog final : public ChangeLog {
     offset[std::string(Catalog::kVersionMember)] = version_;
     if (catalog_->has_unconfirmed_rows({position.file, position.offset}))
       offset[std::string(Catalog::kUnconfirmedMember)] = true;
+    if (position < repeats_until_)
+      offset.update({{"repeats_file", repeats_until_.file}, {"repeats_pos", repeats_until_.offset}});
     lineage_.add_to(offset);
     return offset;
   }
@@ -454,7 +462,7 @@ class BinlogChangeLog final : public ChangeLog {
   const int64_t table_wait_seconds_;
   const bool fails_at_cascades_;
   std::optional<int64_t> lock_wait_ms_;
-  bool is_start_exact_ = true;
+  Position repeats_until_;    // after an inexact start: the end of the log when the readers had begun
   Position reader_position_;  // of locate_reader()
 
   // Where a restart would begin. `position_` is in the log of this server, and never inside a transaction.
