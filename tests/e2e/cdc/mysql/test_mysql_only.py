@@ -47,6 +47,28 @@ def test_a_label_that_no_row_had_at_the_start_arrives_whole(capture):
     assert "which no row has any more" in capture.failure()
 
 
+def test_a_question_mark_that_ddl_or_a_row_has_shown_does_not_stop_the_task(capture):
+    columns = "(e enum('why?', 'what?') CHARSET utf8mb4 PRIMARY KEY)"
+    capture.run(f"CREATE TABLE early {columns}; INSERT INTO early VALUES (2)")
+    capture.start()
+    capture.run(f"CREATE TABLE late {columns}; ALTER TABLE early ADD v int")
+    capture.catch_up()
+    capture.stop()
+    capture.run("DELETE FROM early; INSERT INTO late VALUES (1); DELETE FROM late")
+    capture.resume()
+    assert capture.changes("early") == [("r", "what?"), ("d", "what?", None)]
+    assert capture.changes("late") == [("c", "why?"), ("d", "why?")]
+
+
+def test_the_question_marks_of_a_statement_that_the_server_has_written_are_not_believed(capture):
+    capture.run(
+        "SET NAMES utf8mb4; CREATE TABLE model (id int, e enum('😀', '😁') CHARSET utf8mb4); INSERT INTO model VALUES (1, 2)"
+    )
+    capture.start()
+    capture.run("CREATE TABLE t (PRIMARY KEY (id)) SELECT * FROM model")
+    assert capture.changes() == [("c", 1, "😁")]
+
+
 def test_a_snapshot_waits_for_a_commit_that_is_logged_but_not_visible(capture):
     capture.run("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1)")
     capture.start({"signal.enabled.channels": "kafka"})

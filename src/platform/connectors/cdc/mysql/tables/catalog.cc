@@ -248,9 +248,10 @@ class FollowingCatalog final : public Catalog {
   /// For CREATE TABLE. MariaDB also marks each OR REPLACE that drops a table as specific to its session. Such a statement
   /// copies a temporary table only if the server has written it, which its layout shows.
   static bool copies_temporary_table(const Running& running) {
-    return running.logged.is_session_specific &&
-           (!running.statement.is_replacing || running.sql.contains("` (\n  `"));
+    return running.logged.is_session_specific && (!running.statement.is_replacing || may_be_printed(running));
   }
+  /// Whether the statement has the layout of SHOW CREATE TABLE, as those that the server writes itself have.
+  static bool may_be_printed(const Running& running) { return running.sql.contains("` (\n  `"); }
 
   /// Nothing if the statement is not understood or does not fit.
   Result<std::optional<TableDefinition>> changed(const Running& running, const TableDefinition& table) {
@@ -258,6 +259,7 @@ class FollowingCatalog final : public Catalog {
     DdlEnvironment environment = server_->environment();
     environment.dialect = running.dialect;
     environment.table = name.table;
+    environment.has_true_labels = !server_->version().is_mariadb && !may_be_printed(running);
     environment.database_charset = [&]() -> Result<std::string> {
       // MariaDB leaves the character set out of the statement that it writes for LIKE.
       if (copies_temporary_table(running))

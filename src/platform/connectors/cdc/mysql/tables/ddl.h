@@ -117,6 +117,8 @@ struct DdlEnvironment {
   std::function<Result<std::string>(std::string_view charset, std::string_view text)> storable{};
   /// For "2026-01-02 03:04:05" in the session's time zone. Not set if that is UTC.
   std::function<Result<std::string>(const std::string& local)> to_utc{};
+  /// Whether to set ColumnDefinition::true_labels. Not for what the server prints.
+  bool has_true_labels = false;
 };
 
 /// Error: parse_error, if the changes do not fit the table.

@@ -105,6 +105,9 @@ class Alteration {
         }
       }
     }
+    for (size_t i = 0; environment_.has_true_labels && i < column.labels.size(); ++i) {
+      if (column.labels[i].contains('?')) column.true_labels.push_back(i);
+    }
     if (column.type->kind == ColumnKind::timestamp && !environment_.dialect.explicit_defaults_for_timestamp &&
         !column.is_generated) {
       if (!clause.says_null) column.is_nullable = false;

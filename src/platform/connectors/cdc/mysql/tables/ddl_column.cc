@@ -181,6 +181,10 @@ bool parse_attribute(DdlTokens& tokens, ColumnClause& clause) {
     clause.after = tokens.name();
   } else if (parse_charset(tokens, column.charset)) {
     if (column.charset == "default") column.charset.clear();
+  } else if (tokens.accept("TRUE_LABELS =")) {
+    const std::string indexes = tokens.take().text;
+    for (const std::string_view index : split_list(indexes))
+      column.true_labels.push_back(parse_integer<size_t>(index).value_or(SIZE_MAX));
   } else if (tokens.peek(1).kind == DdlToken::Kind::symbol && tokens.peek(1).text == "=") {
     for (int i = 0; i < 3; ++i) tokens.take();  // an engine's attribute
   } else if (tokens.accept_any({"COMMENT", "CHECK", "COLUMN_FORMAT", "STORAGE", "SRID", "ENGINE_ATTRIBUTE",

@@ -80,6 +80,9 @@ std::string column_text(const ColumnDefinition& column, std::string_view table_c
   }
   if (column.is_auto_increment) out += " AUTO_INCREMENT";
   if (column.is_invisible) out += " INVISIBLE";
+  // In the form of an engine's attribute.
+  if (!column.true_labels.empty())
+    out += fmt::format(" TRUE_LABELS='{}'", fmt::join(column.true_labels, ","));
   return out;
 }
 
@@ -175,6 +178,7 @@ TableDefinition TableDefinition::essence() const {
   plain.foreign_keys.clear();
   for (ColumnDefinition& column : plain.columns) {
     column.synonym.clear();
+    column.true_labels.clear();
     if (column.type->kind == ColumnKind::integer || column.type->kind == ColumnKind::year)
       column.length.reset();
   }

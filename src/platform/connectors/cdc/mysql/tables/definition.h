@@ -97,6 +97,8 @@ struct ColumnDefinition {
   bool is_zerofill = false;
   std::string charset{};              ///< of a text, an ENUM or a SET
   std::vector<std::string> labels{};  ///< of an ENUM or a SET, in UTF-8
+  /// The indexes of the labels in which DDL or a row has shown that '?' stands for no other character (hidden_labels.h).
+  std::vector<size_t> true_labels{};
   bool is_nullable = true;
   ColumnDefault default_value{};
   bool is_auto_increment = false;

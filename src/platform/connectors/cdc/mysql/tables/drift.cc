@@ -26,6 +26,11 @@ void restore_column(const ColumnDefinition& followed, ColumnDefinition& shown) {
   }
   for (size_t i = 0; i < std::min(followed.labels.size(), shown.labels.size()); ++i)
     restore_printed(followed.labels[i], shown.labels[i]);
+  for (const size_t i : followed.true_labels) {
+    const bool is_same =
+        i < std::min(followed.labels.size(), shown.labels.size()) && followed.labels[i] == shown.labels[i];
+    if (is_same && !std::ranges::contains(shown.true_labels, i)) shown.true_labels.push_back(i);
+  }
   restore_printed(followed.default_value.value, shown.default_value.value);
 }
 

@@ -35,7 +35,7 @@ void HiddenLabels::attach(const QualifiedName& name, const TableDefinition& defi
         [this, name, column, is_key = std::ranges::contains(key, column.name), form = table.columns[at].form,
          findings = std::vector<Finding>(column.labels.size())](size_t index) mutable -> Result<std::string> {
       const std::string& printed = column.labels[index];
-      if (!may_hide_characters(printed)) return printed;
+      if (!may_hide_characters(printed) || std::ranges::contains(column.true_labels, index)) return printed;
       TRY_ASSIGN(std::optional<std::string> label, find(name, column, index, findings));
       if (label) return std::move(*label);
       // A later change replaces the value in every copy, but it cannot correct a key.

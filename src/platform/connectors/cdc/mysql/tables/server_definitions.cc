@@ -207,6 +207,7 @@ Status ServerDefinitions::recover_labels(const QualifiedName& name, ColumnDefini
     if (!label) continue;
     if (column.default_value.value == column.labels[i]) column.default_value.value = *label;
     column.labels[i] = *label;
+    if (!version_.is_mariadb && label->contains('?')) column.true_labels.push_back(i);
   }
   return {};
 }
