@@ -81,6 +81,10 @@ class Events {
   /// Whether the column is in `before` and `after`. A column that is not, and is no part of the key, needs no
   /// decoder and may be left out of the shape. Slow.
   virtual bool captures_column(const TableName& table, std::string_view column) const = 0;
+  /// Whether the records lack the column's values or a part of them, because of a list of columns or a mask. Slow.
+  virtual bool withholds_column(const TableName& table, std::string_view column) const = 0;
+  /// Whether that can be so for any column.
+  virtual bool withholds_columns() const = 0;
   virtual const TypeModes& types() const = 0;
   /// Slow. The result must live until the next call of ChangeLog::read() after its last change. Error: invalid_config.
   virtual Result<std::shared_ptr<const Table>> prepare(TableShape shape) = 0;

@@ -54,6 +54,10 @@ class Recorder final : public Events {
   bool captures_column(const TableName& table, std::string_view column) const override {
     return rules_.captures_column(table, column);
   }
+  bool withholds_column(const TableName& table, std::string_view column) const override {
+    return rules_.withholds_column(table, column);
+  }
+  bool withholds_columns() const override { return rules_.withholds_columns(); }
   const TypeModes& types() const override { return types_; }
   Result<std::shared_ptr<const Table>> prepare(TableShape shape) override;
   Arena& arena() override { return batch_->arena; }

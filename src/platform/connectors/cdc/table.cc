@@ -36,7 +36,8 @@ Result<TableRules> TableRules::read(const service::Options& options, const Produ
   for (const NamePatterns& list : rules.hiding_) add_entries("a setting that masks or truncates", list, {});
   add_entries("column.exclude.list", rules.columns_.excluded, {});
   add_entries("column.include.list", rules.columns_.included, {});
-  if (!rules.column_entries_.empty() && lower_case(options.settings().text("include.query")) == "true")
+  rules.has_withholding_settings_ = !rules.column_entries_.empty();
+  if (rules.has_withholding_settings_ && lower_case(options.settings().text("include.query")) == "true")
     return connect::wrong_setting("include.query",
                                   "a statement would show the values of the columns that other keys hide");
   rules.hiding_.push_back(rules.columns_.excluded);
@@ -87,6 +88,11 @@ std::optional<NamePatterns> TableRules::own_key(const TableName& table) const {
 bool TableRules::captures_column(const TableName& table, std::string_view column) const {
   const std::optional<NamePatterns> key = own_key(table);
   return is_signal_table(table) || (key && key->matches(column)) || admits_column(table.text(), column);
+}
+
+bool TableRules::withholds_columns() const {
+  return has_withholding_settings_ ||
+         std::ranges::any_of(retired_, [](const auto& table) { return !table.second.empty(); });
 }
 
 bool TableRules::admits_column(const std::string& table, std::string_view column) const {

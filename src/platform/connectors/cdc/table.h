@@ -33,6 +33,10 @@ class TableRules {
   bool captures(const TableName& name) const;
   bool captures_group(std::string_view name) const { return groups_.admits(name); }
   bool captures_column(const TableName& table, std::string_view column) const;
+  bool withholds_column(const TableName& table, std::string_view column) const {
+    return hides(table, column) || !admits_column(table.text(), column);
+  }
+  bool withholds_columns() const;
   /// The first entry of table.include.list that matches none of `tables`.
   std::optional<std::string> unmatched_table_entry(std::span<const TableName> tables) const;
   /// Debezium's order for snapshots: that of table.include.list, then by name.
@@ -97,6 +101,7 @@ class TableRules {
   std::vector<std::pair<NamePatterns, NamePatterns>> own_keys_;  // tables, and their columns
   ColumnRules column_rules_;
   std::vector<NamePatterns> hiding_;
+  bool has_withholding_settings_ = false;
   std::string hiding_settings_;
   std::string treating_settings_;
   std::vector<ColumnEntry> column_entries_;

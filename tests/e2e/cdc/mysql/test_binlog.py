@@ -236,13 +236,59 @@ def test_the_stream_begins_exactly_where_the_snapshot_of_a_busy_server_ends(capt
         assert counts == list(range(counts[0], int(last) + 1))
 
 
-def test_a_table_without_a_key_is_read_again_after_an_inexact_snapshot(capture):
+def test_an_inexact_snapshot_does_not_stop_at_a_quiet_table_without_a_key(capture):
     create_counters(capture, 2)
     capture.run("CREATE TABLE bare (v int); INSERT INTO bare VALUES (1)")
+    unwrap = {"transforms": "u", "transforms.u.type": "io.debezium.transforms.ExtractNewRecordState"}
+    with no_quiet_moment(capture, "was not locked", commit_us=1_000_000):
+        capture.start({"snapshot.locking.mode": "none", **unwrap})
+    capture.run("INSERT INTO bare VALUES (2)")
+    assert capture.events("bare") == [{"v": 1}, {"v": 2}]
+
+
+def test_a_table_without_a_key_that_changes_during_an_inexact_start_has_no_row_twice(capture):
+    def copy():
+        rows = []
+        for op, *row in capture.changes("bare"):
+            rows = [] if op == "t" else [*rows, tuple(map(str, row))]
+        return sorted(rows)
+
+    create_counters(capture, 2)
+    capture.run("CREATE TABLE bare (id int, n int)")
+    capture.run("CREATE TRIGGER logged AFTER UPDATE ON t FOR EACH ROW INSERT INTO bare VALUES (NEW.id, NEW.n)")
     with no_quiet_moment(capture, "was not locked", commit_us=1_000_000):
         capture.start({"snapshot.locking.mode": "none"})
-    expected = ["r", "t", "r"] if capture.server.product == "mysql" else ["r"]
-    capture.wait(lambda: [change[0] for change in capture.changes("bare")] == expected)
+    capture.wait(lambda: copy() == sorted(capture.run("SELECT * FROM bare")))
+
+
+def test_a_later_task_knows_which_changes_an_inexact_snapshot_may_show(capture):
+    capture.run("CREATE TABLE early (v int); CREATE TABLE late (v int)")
+    capture.start()
+    capture.stop()
+    capture.run("INSERT INTO early VALUES (1)")
+    file, position = end_of_log(capture.server)
+    capture.run("INSERT INTO late VALUES (1)")
+    capture.set_offset(capture.offset() | {"repeats_file": file, "repeats_pos": position})
+    capture.resume()
+    capture.wait(lambda: capture.changes("early") == [("c", 1), ("t",), ("r", 1)])
+    assert capture.changes("late") == [("c", 1)] and "repeats_pos" not in capture.offset()
+
+
+def test_schema_changes_show_nothing_of_hidden_columns(capture):
+    capture.run("CREATE TABLE t (id int PRIMARY KEY, secret_pin int DEFAULT 1, illness enum('secret1', 'b') DEFAULT 'secret1')")
+    capture.run("CREATE TABLE plain (id int PRIMARY KEY, v int DEFAULT 7)")
+    hidden = {"column.exclude.list": ".*pin", "column.mask.with.3.chars": ".*illness"}
+    capture.start({"table.include.list": "demo.t,demo.plain", **hidden})
+    capture.run("ALTER TABLE t MODIFY illness enum('secret1', 'b', 'secret2') COMMENT 'secret3'")
+    capture.run(
+        "CREATE INDEX i ON t (secret_pin); CREATE TABLE _t_gho LIKE t; ALTER TABLE _t_gho ALTER illness SET DEFAULT 'secret2'"
+    )
+    capture.run("ALTER TABLE plain ADD w int")
+    capture.catch_up()
+    changes = [value for _, value in capture.records("")]
+    assert "secret" not in str(changes) and changes[-1]["ddl"] == "ALTER TABLE plain ADD w int"
+    tables = [table["table"] for change in changes for table in change["tableChanges"] if table["id"] == '"demo"."t"']
+    assert [[column["name"] for column in table["columns"]] for table in tables if table] == [["id", "illness"]] * 2
 
 
 def test_a_long_query_stalls_neither_the_snapshot_nor_the_application(capture):

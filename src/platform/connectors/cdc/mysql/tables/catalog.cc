@@ -241,8 +241,16 @@ class FollowingCatalog final : public Catalog {
     const std::optional<TableDefinition> definition =
         change.type.empty() ? std::nullopt : tables_.known(change.name);
     change.definition = definition ? &*definition : nullptr;
-    if (change.ddl.empty()) change.ddl = running.sql;
+    if (change.ddl.empty() && may_show(running.statement)) change.ddl = running.sql;
     changes_->emit(change, running.source_of);
+  }
+  bool may_show(const DdlStatement& statement) {
+    using enum DdlStatement::Kind;
+    if (statement.kind != create_table && statement.kind != alter_table) return true;
+    const QualifiedName& name =
+        statement.kind == create_table ? statement.names.front() : statement.names.back();
+    const std::optional<TableDefinition> definition = tables_.known(name);
+    return changes_->may_show_ddl(name, definition ? &*definition : nullptr);
   }
 
   /// For CREATE TABLE. MariaDB also marks each OR REPLACE that drops a table as specific to its session. Such a statement

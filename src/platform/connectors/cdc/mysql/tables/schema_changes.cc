@@ -71,14 +71,23 @@ Value SchemaChanges::column_value(const ColumnDefinition& column, size_t positio
                        Value(), default_text, labels.empty() ? Value() : Value::array(labels)});
 }
 
-Value SchemaChanges::table_value(const TableDefinition& table) {
+Value SchemaChanges::table_value(const TableName& name, const TableDefinition& table) {
   Arena& arena = events_.arena();
   const IndexDefinition* index = table.key();
-  const std::span<Value> key = arena.values(index != nullptr ? index->parts.size() : 0),
-                         columns = arena.values(table.columns.size());
+  const std::span<Value> key = arena.values(index != nullptr ? index->parts.size() : 0);
   for (size_t i = 0; i < key.size(); ++i) key[i] = arena.string(index->parts[i].column);
-  for (size_t i = 0; i < columns.size(); ++i) columns[i] = column_value(table.columns[i], i + 1);
-  return arena.record({arena.string(table.charset), Value::array(key), Value::array(columns), Value()});
+  std::vector<Value> columns;
+  for (size_t position = 0; ColumnDefinition column : table.columns) {
+    ++position;
+    if (events_.withholds_columns() && events_.withholds_column(name, column.name)) {
+      if (!events_.captures_column(name, column.name)) continue;
+      column.default_value = {};
+      column.labels.clear();
+    }
+    columns.push_back(column_value(column, position));
+  }
+  return arena.record(
+      {arena.string(table.charset), Value::array(key), Value::array(arena.copy(columns)), Value()});
 }
 
 void SchemaChanges::emit(const SchemaChange& change, const Catalog::SourceOf& source_of) {
@@ -90,7 +99,9 @@ void SchemaChanges::emit(const SchemaChange& change, const Catalog::SourceOf& so
     const std::string id = fmt::format(R"("{}"."{}")", change.name.database, change.name.table);
     changes = arena.array(
         {arena.record({text(change.type), text(id),
-                       change.definition != nullptr ? table_value(*change.definition) : Value()})});
+                       change.definition != nullptr
+                           ? table_value({change.name.database, "", change.name.table}, *change.definition)
+                           : Value()})});
   }
   Source where = source_of(database.as_string(),
                            text(change.tables.empty() ? change.name.table : change.tables).as_string());
@@ -98,14 +109,23 @@ void SchemaChanges::emit(const SchemaChange& change, const Catalog::SourceOf& so
   const Value source = events_.source_value(where, change.is_in_snapshot ? "true" : "false");
   events_.other(topic_, {key_schema_, arena.record({database})},
                 {value_schema_, arena.record({source, Value::integer(context_.wall_ms()), database, Value(),
-                                              text(change.ddl), changes})},
+                                              change.ddl.empty() ? Value() : text(change.ddl), changes})},
                 change.ddl.size());
 }
 
 bool SchemaChanges::admits(const QualifiedName& name) const {
   if (!name.table.empty() && events_.captures({name.database, "", name.table})) return true;
-  if (!name.table.empty() && !has_other_tables_) return false;
+  if (!name.table.empty() && (!has_other_tables_ || events_.withholds_columns())) return false;
   return (has_other_databases_ && has_other_tables_) || events_.captures_group(name.database);
+}
+
+bool SchemaChanges::may_show_ddl(const QualifiedName& name, const TableDefinition* definition) const {
+  if (!events_.withholds_columns()) return true;
+  const TableName table{name.database, "", name.table};
+  return definition != nullptr && events_.captures(table) &&
+         std::ranges::none_of(definition->columns, [&](const ColumnDefinition& column) {
+           return events_.withholds_column(table, column.name);
+         });
 }
 
 Status SchemaChanges::emit_all(ServerDefinitions& server, const Catalog::SourceOf& source_of) {
@@ -130,7 +150,8 @@ Status SchemaChanges::emit_all(ServerDefinitions& server, const Catalog::SourceO
   for (const QualifiedName& name : names) {
     if (!name.table.empty()) {
       TRY_ASSIGN(const ServerDefinitions::Shown shown, server.show(name));
-      if (shown.definition) say(shown.statement, name, "CREATE", &*shown.definition);
+      if (!shown.definition) continue;
+      say(may_show_ddl(name, &*shown.definition) ? shown.statement : "", name, "CREATE", &*shown.definition);
       continue;
     }
     const std::string database = quoted_name(name.database);
