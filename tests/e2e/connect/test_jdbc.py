@@ -667,7 +667,21 @@ def test_a_column_drops_no_part_of_a_time_and_no_digit_behind_another_type(platf
     assert values(platform, "dead") == bad
 
 
-@on("mariadb", slow=["mysql"])
+@on(slow=["postgres", "odbc"])
+def test_postgresql_rounds_no_interval_and_no_numeric(platform, db):
+    db.run(
+        "CREATE TABLE t (whole interval, ms interval(3), m interval hour to minute, y interval year, n numeric(28,6), free numeric)"
+    )
+    good = [{"whole": "1 decade 0.123456 s", "ms": "PT1.125S", "m": "1 day 02:03:00", "y": "24 mons"}]
+    good += [{"n": "0.123456", "free": "0.1234567"}]
+    bad = [{"whole": "PT0.1234567S"}, {"ms": "PT1.1255S"}, {"m": "02:03:04"}, {"y": "P13M"}, {"n": "0.1234567"}]
+    produce(platform.bootstrap, "t", [{"value": json.dumps(row), "partition": 0} for row in good + bad])
+    platform.worker.create("out", sink(db, topics="t") | TOLERANT)
+    platform.worker.await_committed("out", len(good + bad))
+    assert values(platform, "dead") == bad
+
+
+@on("mariadb", slow=["mysql", "odbc-mariadb"])
 def test_mysql_adds_no_century_and_rounds_no_real_to_its_scale(platform, db):
     db.run("CREATE TABLE t (y year, f float(7,2), d double(7,2), fine double(30,25), allowed double(7,2))")
     good = [{"y": 2069, "f": 1.14, "d": 1.14}, {"y": 0, "f": 3, "d": "-0.01"}, {"allowed": 1.006}]

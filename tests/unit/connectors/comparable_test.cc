@@ -71,5 +71,39 @@ TEST_CASE("a value loses digits only if the column cannot hold them") {
   CHECK(loses_precision("2020-01-01 10:00:00.1234", {.type = timestamp, .scale = 3}));
 }
 
+TEST_CASE("an interval or a time of SQL Server must fit the step of its column") {
+  using enum database::TimeStep;
+  struct Case {
+    database::TimeStep step;
+    int16_t scale;
+    std::vector<const char*> kept, lost;
+  };
+  const Case intervals[] = {
+      {fraction, 6, {"1 fortnight", "PT0.123456S"}, {"PT0.1234567S"}},
+      {fraction, 2, {"120000 microseconds", "1.5 days", "-infinity"}, {"-00:00:01.125", "1 millisecond"}},
+      {minute, 6, {"2 hours 5 minutes", "P1DT2H3M0S"}, {"01:02:03"}},
+      {hour, 6, {"120 minutes"}, {"PT90M"}},
+      {day, 6, {"2 weeks", "P1Y2M3DT0H0M0S"}, {"24 hours", "1.5 days"}},
+      {month, 6, {"1.5 years"}, {"P1M1D", "1.5 months"}},
+      {year, 6, {"24 mons"}, {"P13M"}}};
+  for (const Case& c : intervals) {
+    const database::Column column{.type = database::SqlType::interval, .scale = c.scale, .step = c.step};
+    for (const char* kept : c.kept) {
+      CAPTURE(kept);
+      CHECK(!loses_precision(kept, column));
+    }
+    for (const char* lost : c.lost) {
+      CAPTURE(lost);
+      CHECK(loses_precision(lost, column));
+    }
+  }
+  const database::Column datetime{.type = database::SqlType::timestamp, .scale = 3, .step = three_hundredth};
+  CHECK(!loses_precision("2026-01-02 03:04:05.127", datetime));
+  CHECK(loses_precision("2026-01-02 03:04:05.128", datetime));
+  const database::Column small{.type = database::SqlType::timestamp, .step = minute};
+  CHECK(!loses_precision("2026-01-02 03:04:00", small));
+  CHECK(loses_precision("2026-01-02 03:04:05", small));
+}
+
 }  // namespace
 }  // namespace millrace::connectors::jdbc

@@ -39,6 +39,9 @@ enum class SqlType : uint8_t {
 /// April 1970 in milliseconds.
 inline constexpr int64_t kUnixSecondsMax = 9'999'999'999;
 
+/// The smallest part of a time or an interval that a column keeps. For `fraction`, Column::scale has the number of digits.
+enum class TimeStep : uint8_t { fraction, three_hundredth, minute, hour, day, month, year };
+
 struct Column {
   std::string name{};
   SqlType type = SqlType::other;
@@ -48,8 +51,10 @@ struct Column {
   bool in_session_zone = false;  ///< a timestamp that the server converts to the session's time zone
   /// SQLite: the column stores a number that is no 64-bit integer as a double, and other text as it is.
   bool has_affinity = false;
-  /// For other types that have a scale: PostgreSQL's money and timetz, and MySQL's FLOAT(M,D) and DOUBLE(M,D).
+  /// For other types that have a scale: PostgreSQL's money and timetz, MySQL's FLOAT(M,D) and DOUBLE(M,D), and
+  /// an interval that ODBC takes as text.
   SqlType rounds_like = SqlType::other;
+  TimeStep step = TimeStep::fraction;
 
   // Not known for the columns of a result.
   bool nullable = true;

@@ -11,6 +11,7 @@
 #include "io/shared_library.h"
 #include "platform/connectors/database/dialect.h"
 #include "platform/connectors/database/drivers.h"
+#include "platform/connectors/database/postgres.h"
 
 namespace millrace::connectors::database {
 namespace {
@@ -108,6 +109,7 @@ class Odbc final : public Connection {
     char product[64] = {};
     odbc_.GetInfo(connection_, SQL_DBMS_NAME, product, sizeof(product), nullptr);
     is_mysql_ = std::ranges::contains(split_list("MariaDB,MySQL"), std::string_view(product));
+    is_postgres_ = std::string_view(product) == "PostgreSQL";
     dialect_ = Dialect::of_product(product);
     return dialect_ != nullptr ? prepare_session(address.time_zone) : Status();
   }
@@ -198,7 +200,13 @@ class Odbc final : public Connection {
       if (r != rows.end() && is(Dialect::Kind::snowflake) &&
           std::ranges::contains(split_list("VARIANT,OBJECT,STRUCT,ARRAY"), upper_case((*r)[5])))
         column.type = SqlType::json;
+      if (r != rows.end() && is(Dialect::Kind::sql_server)) {
+        if ((*r)[5] == "datetime") column.step = TimeStep::three_hundredth;
+        if ((*r)[5] == "smalldatetime") column.step = TimeStep::minute;
+      }
     }
+    if (is_mysql_) TRY(add_mysql_limits(table, described));
+    if (is_postgres_) TRY(add_postgres_limits(table, described));
     return described;
   }
 
@@ -318,6 +326,41 @@ class Odbc final : public Connection {
     odbc_.FreeStmt(statement_, SQL_CLOSE);
     odbc_.FreeStmt(statement_, SQL_RESET_PARAMS);
     return statement_;
+  }
+
+  // ODBC does not show all that these two products round.
+  Status add_mysql_limits(const TableName& table, std::span<Column> described) {
+    TRY_ASSIGN(const Rows rows, query("SHOW COLUMNS FROM " + quoted(table), 2));
+    for (const auto& r : rows) {
+      const auto column = std::ranges::find(described, r[0], &Column::name);
+      if (column == described.end()) continue;
+      std::string_view type = r[1];
+      if (type.starts_with("year")) column->native_type = "year";
+      if (!type.starts_with("float(") && !type.starts_with("double(")) continue;
+      take_until(type, ',');
+      column->rounds_like = SqlType::decimal;
+      column->scale = parse_integer<int16_t>(take_until(type, ')')).value_or(0);
+    }
+    return {};
+  }
+
+  Status add_postgres_limits(const TableName& table, std::span<Column> described) {
+    TRY_ASSIGN(const Rows rows,
+               query("SELECT attname, atttypid, atttypmod FROM pg_attribute WHERE attrelid = " +
+                         postgres_literal(quoted(table)) + "::regclass",
+                     3));
+    for (const auto& r : rows) {
+      const auto column = std::ranges::find(described, r[0], &Column::name);
+      if (column == described.end()) continue;
+      const Column native = postgres_column(r[0], parse_integer<uint32_t>(r[1]).value_or(0),
+                                            parse_integer<int>(r[2]).value_or(-1));
+      if (native.type == SqlType::interval) column->rounds_like = native.type;
+      if (native.type != SqlType::interval && native.precision == 0) continue;
+      column->precision = native.precision;
+      column->scale = native.scale;
+      column->step = native.step;
+    }
+    return {};
   }
 
   Status read_columns() {
@@ -480,6 +523,7 @@ class Odbc final : public Connection {
   Libodbc odbc_;
   const Dialect* dialect_ = nullptr;
   bool is_mysql_ = false;
+  bool is_postgres_ = false;
   const connect::Context& context_;
   SQLHENV environment_ = nullptr;
   SQLHDBC connection_ = nullptr;

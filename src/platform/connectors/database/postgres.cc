@@ -56,28 +56,15 @@ constexpr Oid kMoneyOid = 790, kTimeTzOid = 1266;
 /// The application_name of sessions whose transactions need not be waited for.
 constexpr const char* kReaderName = "millrace-reader";
 
-/// The identifiers of the built-in types are fixed (pg_type.dat).
-Column postgres_column(std::string name, Oid oid, int modifier) {
-  using enum SqlType;
-  constexpr std::pair<Oid, SqlType> kTypes[] = {
-      {16, boolean},    {17, binary},   {18, text},   {19, text},        {20, int64},
-      {21, int16},      {23, int32},    {25, text},   {26, int64},       {114, json},
-      {700, float32},   {701, float64}, {1042, text}, {1043, text},      {1082, date},
-      {1083, time},     {2950, uuid},   {3802, json}, {1114, timestamp}, {1184, zoned_timestamp},
-      {1186, interval}, {1700, decimal}};
-  Column column{.name = std::move(name)};
-  for (const auto& [known, type] : kTypes) {
-    if (known == oid) column.type = type;
+/// The modifier has a bit for each field in its upper half, and the digits of the seconds in its lower half.
+void limit_interval(Column& column, int modifier) {
+  constexpr std::pair<int, TimeStep> kBits[] = {{2, TimeStep::year},    {1, TimeStep::month},
+                                                {3, TimeStep::day},     {10, TimeStep::hour},
+                                                {11, TimeStep::minute}, {12, TimeStep::fraction}};
+  column.scale = static_cast<int16_t>(std::min(modifier & 0xffff, 6));
+  for (const auto& [bit, step] : kBits) {
+    if ((modifier >> (16 + bit) & 1) != 0) column.step = step;
   }
-  column.rounds_like = oid == kMoneyOid ? decimal : oid == kTimeTzOid ? time : other;
-  if ((column.type >= time && column.type <= zoned_timestamp) || column.rounds_like != other)
-    column.scale = static_cast<int16_t>(modifier >= 0 ? modifier : 6);
-  column.is_padded = oid == 1042;
-  if (column.type == decimal && modifier >= 4) {
-    column.precision = (modifier - 4) >> 16;
-    column.scale = static_cast<int16_t>((((modifier - 4) & 0x7ff) ^ 1024) - 1024);  // 11 bits with a sign
-  }
-  return column;
 }
 
 class Postgres final : public ReplicationSession {
@@ -555,6 +542,31 @@ class Postgres final : public ReplicationSession {
 };
 
 }  // namespace
+
+// The identifiers of the built-in types are fixed (pg_type.dat).
+Column postgres_column(std::string name, uint32_t oid, int modifier) {
+  using enum SqlType;
+  constexpr std::pair<Oid, SqlType> kTypes[] = {
+      {16, boolean},    {17, binary},   {18, text},   {19, text},        {20, int64},
+      {21, int16},      {23, int32},    {25, text},   {26, int64},       {114, json},
+      {700, float32},   {701, float64}, {1042, text}, {1043, text},      {1082, date},
+      {1083, time},     {2950, uuid},   {3802, json}, {1114, timestamp}, {1184, zoned_timestamp},
+      {1186, interval}, {1700, decimal}};
+  Column column{.name = std::move(name)};
+  for (const auto& [known, type] : kTypes) {
+    if (known == oid) column.type = type;
+  }
+  column.rounds_like = oid == kMoneyOid ? decimal : oid == kTimeTzOid ? time : other;
+  if ((column.type >= time && column.type <= zoned_timestamp) || column.rounds_like != other)
+    column.scale = static_cast<int16_t>(modifier >= 0 ? modifier : 6);
+  if (column.type == interval) limit_interval(column, modifier);
+  column.is_padded = oid == 1042;
+  if (column.type == decimal && modifier >= 4) {
+    column.precision = (modifier - 4) >> 16;
+    column.scale = static_cast<int16_t>((((modifier - 4) & 0x7ff) ^ 1024) - 1024);  // 11 bits with a sign
+  }
+  return column;
+}
 
 std::string postgres_literal(std::string_view text) {
   std::string out = "E'";

@@ -8,6 +8,9 @@ namespace millrace::connectors::database {
 /// Is right with either value of standard_conforming_strings.
 std::string postgres_literal(std::string_view text);
 
+/// From `atttypid` and `atttypmod`.
+Column postgres_column(std::string name, uint32_t oid, int modifier);
+
 /// Whether a statement has failed with this SQLSTATE.
 inline bool has_sql_state(const Status& status, std::string_view state) {
   return !status.ok() && status.error().message.ends_with(fmt::format("(SQLSTATE {})", state));

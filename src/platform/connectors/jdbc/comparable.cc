@@ -98,12 +98,19 @@ std::string comparable_array(std::string_view literal, database::Column column, 
   return out;
 }
 
-/// Months, days and microseconds, of "P1Y2M3DT4H5M6.5S", "1 year 2 mons 3 days -04:05:06.5" or "7 microseconds".
-std::optional<std::string> comparable_interval(std::string_view text) {
-  __extension__ using Wide = __int128;
-  constexpr int64_t kSecond = 1'000'000;
-  Wide months = 0, days = 0;  // in millionths
-  Wide micros = 0;
+__extension__ using Wide = __int128;
+constexpr int64_t kMillion = 1'000'000;
+
+/// Each part is in millionths.
+struct Interval {
+  Wide months = 0;
+  Wide days = 0;
+  Wide seconds = 0;
+};
+
+/// Reads "P1Y2M3DT4H5M6.5S", "1 year 2 mons 3 days -04:05:06.5", "2 hours 5 minutes" and "7 microseconds".
+std::optional<Interval> parse_interval(std::string_view text) {
+  Interval parts;
   const bool is_iso = take_prefix(text, "P");
   for (bool in_time = false, is_negative = false; !(text = trim(text)).empty();) {
     in_time = (is_iso && take_prefix(text, "T")) || in_time;
@@ -115,25 +122,38 @@ std::optional<std::string> comparable_interval(std::string_view text) {
     const auto whole = parse_integer<uint64_t>(take_until(fraction, '.'));
     const auto part = parse_integer<uint64_t>((std::string(fraction) + "000000").substr(0, 6));
     if (!whole || !part) return std::nullopt;
-    const Wide number = (Wide{*whole} * kSecond + *part) * (is_negative ? -1 : 1);
+    const Wide number = (Wide{*whole} * kMillion + *part) * (is_negative ? -1 : 1);
     std::string_view unit = text.substr(0, is_iso || text.starts_with(':') ? 1 : text.find(' '));
     text.remove_prefix(unit.size());
     if (unit == ":") unit = std::exchange(in_time, true) ? "M" : "H";
     if (unit == "Y" || unit.starts_with("year")) {
-      months += number * 12;
+      parts.months += number * 12;
     } else if ((unit == "M" && !in_time) || unit.starts_with("mon")) {
-      months += number;
+      parts.months += number;
+    } else if (unit == "W" || unit.starts_with("week")) {
+      parts.days += number * 7;
     } else if (unit == "D" || unit.starts_with("day")) {
-      days += number;
+      parts.days += number;
+    } else if (unit == "H" || unit.starts_with("hour")) {
+      parts.seconds += number * 3600;
+    } else if (unit == "M" || unit.starts_with("min")) {
+      parts.seconds += number * 60;
+    } else if (unit == "S" || unit.starts_with("sec") || unit.empty()) {
+      parts.seconds += number;
     } else if (unit == "microseconds") {
-      micros += number / kSecond;
-    } else if (unit == "H" || unit == "M" || unit == "S" || unit.empty()) {
-      micros += number * (unit == "H" ? 3600 : unit == "M" ? 60 : 1);
+      parts.seconds += number / kMillion;
     } else {
       return std::nullopt;
     }
   }
-  return fmt::format("{} mons {} days {} microseconds", months / kSecond, days / kSecond, micros);
+  return parts;
+}
+
+std::optional<std::string> comparable_interval(std::string_view text) {
+  return parse_interval(text).transform([](const Interval& parts) {
+    return fmt::format("{} mons {} days {} microseconds", parts.months / kMillion, parts.days / kMillion,
+                       parts.seconds);
+  });
 }
 
 bool decimal_loses_digits(std::string_view number, int scale) {
@@ -184,8 +204,36 @@ bool may_lose_part_of_time(std::string_view given, const database::Column& colum
          !std::ranges::contains(split_list(type == time ? "AM,PM,Z,+00,+00:00" : "AM,PM"), rest);
 }
 
+/// PostgreSQL rounds the seconds, and cuts off the fields that the column lacks. A spelling that is not understood may have them.
+bool interval_loses_precision(std::string_view given, const database::Column& column) {
+  using enum database::TimeStep;
+  if (const size_t point = given.rfind('.');
+      point != given.npos && has_digit_after(given.substr(point + 1), 6))
+    return true;
+  if ((column.step == fraction && column.scale >= 6) || given.ends_with("infinity")) return false;
+  const std::optional<Interval> parts = parse_interval(given);
+  if (!parts || parts->months % (column.step == year ? 12 * kMillion : kMillion) != 0) return true;
+  const Wide micros = parts->seconds + parts->days % kMillion * serde::kDaySeconds;
+  if (column.step >= day) return micros != 0 || (column.step > day && parts->days != 0);
+  int64_t unit = kMillion * (column.step == hour ? 3600 : column.step == minute ? 60 : 1);
+  for (int digits = 0; column.step == fraction && digits < column.scale; ++digits) unit /= 10;
+  return micros % unit != 0;
+}
+
+/// SQL Server's SMALLDATETIME counts minutes. Its DATETIME counts in 1/300 s, and shows these as .000, .003 and .007.
+bool misses_step(std::string_view given, database::TimeStep step) {
+  const std::optional<serde::ParsedTime> parsed = serde::parse_timestamp(given);
+  if (!parsed) return false;
+  if (step == database::TimeStep::minute) return parsed->time.seconds % 60 != 0;
+  const int64_t last_digit = parsed->time.nanos / kMillion % 10;
+  return last_digit != 0 && last_digit != 3 && last_digit != 7;
+}
+
 bool scalar_loses_precision(std::string_view given, const database::Column& column) {
   using enum database::SqlType;
+  if (column.type == interval || column.rounds_like == interval)
+    return interval_loses_precision(given, column);
+  if (column.step != database::TimeStep::fraction && misses_step(given, column.step)) return true;
   if (column.type == float32) return real_loses_precision<float>(given, column);
   if (column.type == float64) return real_loses_precision<double>(given, column);
   if (column.has_affinity && !parse_integer(given) && serde::real_loses_digits<double>(given)) return true;
@@ -212,7 +260,7 @@ bool can_lose_precision(database::SqlType given, const database::Column& column)
   if (column.type == float32 || column.type == float64) return given != float32 && given != column.type;
   if (column.has_affinity) return true;
   if (column.type == decimal) return column.precision > 0;
-  return column.type >= date && column.type <= zoned_timestamp;
+  return column.type >= date && column.type <= interval;
 }
 
 bool loses_precision(std::string_view given, const database::Column& column) {

@@ -170,7 +170,7 @@ Result<Parameter> FieldEncoder::encode(connect::Datum datum, const FieldType& ty
       return Error(ErrorCode::invalid_record, "expected an integer");
     parameter->kind = Parameter::Kind::number;
   }
-  if (column.type == SqlType::int16 && column.native_type == "year" && parse_integer(parameter->data, 1, 99))
+  if (column.type <= SqlType::int64 && column.native_type == "year" && parse_integer(parameter->data, 1, 99))
     return Error(ErrorCode::invalid_record, "expected a year with four digits; MySQL would add a century");
   return parameter;
 }

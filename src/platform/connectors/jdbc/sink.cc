@@ -168,12 +168,13 @@ class JdbcSinkTask final : public connect::SinkTask {
     }
     return Error(
         ErrorCode::invalid_record,
-        fmt::format("column {} of the table {} would round the value: {}widen the column{}",
-                    layout_->columns[i].name, layout_->table.text(),
-                    holds_times(layout_->columns[i])
-                        ? "send it in ISO 8601 with only the parts that the column has, or "
-                        : "",
-                    i < layout_->key_count ? ", which is in the key" : ", or name it in rounded.columns"));
+        fmt::format(
+            "column {} of the table {} would round the value: {}widen the column{}", layout_->columns[i].name,
+            layout_->table.text(),
+            holds_times(layout_->columns[i]) || layout_->columns[i].rounds_like == database::SqlType::interval
+                ? "send it in ISO 8601 with only the parts that the column has, or "
+                : "",
+            i < layout_->key_count ? ", which is in the key" : ", or name it in rounded.columns"));
   }
 
   Status check_truncation(const connect::Record& record) {
