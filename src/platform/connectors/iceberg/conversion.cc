@@ -78,6 +78,22 @@ Conversion::Conversion(const Field& target, const serde::Schema* source, const C
     children_[*index] = Conversion(target.children[*index], field.schema, rules, unknown);
     children_[*index].position_ = i;
   }
+  if (std::ranges::contains(rules.rounded, "*") || std::ranges::contains(rules.rounded, target.name))
+    allow_rounding();
+}
+
+void Conversion::allow_rounding() {
+  may_round_ = true;
+  for (Conversion& child : children_) child.allow_rounding();
+}
+
+bool Conversion::would_round(Value value) const {
+  if (target_->type != Type::float32 || may_round_ || value.is_null() || value.kind() > Kind::string)
+    return false;
+  if (value.kind() == Kind::real &&
+      static_cast<double>(static_cast<float>(value.as_real())) == value.as_real())
+    return false;
+  return serde::real_loses_digits<float>(text_of(value), serde::Printed::in_any_length);
 }
 
 Status Conversion::apply(Value& value, serde::Arena& arena, Names& unknown) const {
@@ -103,6 +119,10 @@ Status Conversion::apply(Value& value, serde::Arena& arena, Names& unknown) cons
         "iceberg.tables.numbers-are-milliseconds=true");
   if (type == Type::decimal) TRY(check_not_base64_decimal({source_, value}));
   if (meaning_.has_own_scale) value = variable_decimal_of(value);
+  if (would_round(value))
+    return Error(
+        ErrorCode::invalid_record,
+        "a float would round the value: change the column's type to double, or name it in rounded.columns");
   if (!value.is_null()) value = holds_times(*target_) ? time_of(value) : scalar_of(value, arena);
   if (!value.is_null()) return {};
   return Error(ErrorCode::invalid_record, fmt::format("this {} value does not fit a column of type {}",

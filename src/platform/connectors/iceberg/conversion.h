@@ -1,5 +1,5 @@
 // Turns the values of one schema, or those without any, into values of a table's field. Fields are matched by name.
-// Nothing is rounded, except a number for a float or a double column.
+// Nothing is rounded, except in ColumnRules::rounded.
 #pragma once
 
 #include <map>
@@ -26,6 +26,8 @@ class Conversion {
  private:
   Status apply_to_struct(serde::Value& value, serde::Arena& arena, Names& unknown) const;
   Status place_members(serde::Value map, std::span<serde::Value> fields, Names& unknown) const;
+  void allow_rounding();
+  bool would_round(serde::Value value) const;
   /// Null if there is no such value.
   serde::Value scalar_of(serde::Value value, serde::Arena& arena) const;
   serde::Value time_of(serde::Value value) const;
@@ -36,6 +38,7 @@ class Conversion {
   Meaning meaning_;
   bool ignore_case_;
   bool numbers_are_ms_;
+  bool may_round_ = false;
   serde::Kind unchanged_ = serde::Kind::variant;  // the kind of values that stay as they are
   serde::Value default_{};
   size_t position_ = SIZE_MAX;  // in the source's struct

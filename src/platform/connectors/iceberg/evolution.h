@@ -21,6 +21,8 @@ struct ColumnRules {
   bool null_is_default = false;
   /// For a time or timestamp column whose field has no time type. If it is false, such numbers are errors.
   bool numbers_are_ms = false;
+  /// The fields in which a float may round a number, also in their nested fields; or "*".
+  std::vector<std::string> rounded{};
 };
 
 /// Changes `row`, which has no columns for a new table, as far as Iceberg allows, so that `datum` fits: adds fields

@@ -25,6 +25,9 @@ inline constexpr service::Option kOptions[] = {
    .doc = "Whether columns are added, widened and made optional. Otherwise a record is invalid if one of its fields has no column."},
   {.name = "iceberg.tables.numbers-are-milliseconds", .type = OptionType::flag, .default_value = "false",
    .doc = "Whether a number without a time type means milliseconds in a time or timestamp column. Otherwise its record is invalid."},
+  {.name = "rounded.columns",
+   .doc = "The columns in which a `float` may round numbers, separated by commas, or `*` for all. In other columns, a value that would lose "
+          "digits makes the record invalid."},
   {.name = "iceberg.tables.schema-force-optional", .type = OptionType::flag, .default_value = "false",
    .doc = "Whether all new columns but the id columns are optional."},
   {.name = "iceberg.tables.schema-case-insensitive", .type = OptionType::flag, .default_value = "false",

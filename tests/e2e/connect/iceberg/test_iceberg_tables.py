@@ -141,6 +141,17 @@ def test_a_misspelt_field_in_the_settings_skips_no_record(sink, table, key, word
     assert words in sink.await_failure() and sink.committed() == 0
 
 
+def test_a_float_rounds_only_where_the_settings_allow_it(sink, table):
+    floats = {"type": "list", "element-id": 9, "element": "float", "element-required": False}
+    table.create({"id": "long", "x": "float", "exact": floats, "coarse": floats | {"element-id": 10}})
+    good = [{"x": 0.1, "exact": [0.5, 0.10000000149011612, 16777216]}, {"coarse": [1 / 3]}]
+    bad = [{"x": 1 / 3}, {"x": 16777217}, {"x": "1.23456789"}, {"exact": [1e-60]}]
+    sink.produce([{"id": n, **row} for n, row in enumerate(good + bad)])
+    sink.create(table.settings, sink.DEAD_LETTERS, {"rounded.columns": "coarse"})
+    sink.await_committed(6)
+    assert sink.dead_offsets() == [2, 3, 4, 5] and table.snapshots()[-1]["summary"]["total-records"] == "2"
+
+
 def test_a_dropped_field_makes_its_column_optional(sink, table):
     old = struct(field("id", "int32"), field("x", "float"), field("gone", "string"))
     new = struct(field("x", "double"), field("id", "int32"), field("empty", "int32", optional=True))
