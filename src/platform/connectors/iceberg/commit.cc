@@ -13,6 +13,8 @@ constexpr int kCommitFailuresMax = 4;
 /// fields that DataFile would lose.
 constexpr std::string_view kOwnManifest = "-m000.avro";
 
+constexpr const char* kEngine = "millrace";
+
 /// Iceberg's optional members of a summary. A total is known only if the parent has it.
 Properties summary_of(const Metadata& table, std::span<const DataFile> data,
                       std::span<const DataFile> deletes) {
@@ -32,7 +34,7 @@ Properties summary_of(const Metadata& table, std::span<const DataFile> data,
   Properties summary{{"operation", deletes.empty() ? "append"
                                    : data.empty()  ? "delete"
                                                    : "overwrite"},
-                     {"engine-name", "millrace"}};
+                     {"engine-name", kEngine}};
   for (const auto& [name, count] : added) {
     if (count > 0) summary["added-" + name] = std::to_string(count);
     const int64_t before = table.head ? number_of(table.summary, "total-" + name, -1) : 0;
@@ -61,6 +63,7 @@ class Attempt {
     std::vector<Deletion> deletions;
     if (!round.keys.empty()) {
       TRY_ASSIGN(deletions, finder->find(round.keys, manifests_));
+      TRY_ASSIGN(leaves_rows_, leaves_rows(round, *finder, deletions));
     }
     for (const auto& [index, positions] : round.replaced) {
       const DataFile& file = round.files[index];
@@ -81,6 +84,13 @@ class Attempt {
   }
 
  private:
+  Result<bool> leaves_rows(const Round& round, RowFinder& finder, std::span<const Deletion> deletions) const {
+    if (std::ranges::any_of(round.keys, [](const auto& key) { return key.second.has_value(); })) return true;
+    TRY_ASSIGN(int64_t rows, finder.count_rows(manifests_));
+    for (const Deletion& deletion : deletions) rows -= std::ssize(deletion.positions);
+    return rows > 0;
+  }
+
   /// If the snapshot has many small manifests of this kind, the new one takes their entries.
   Status add_manifest(std::span<const DataFile> files, int64_t spec_id) {
     const Content content = files[0].content;
@@ -123,6 +133,7 @@ class Attempt {
     const std::string& branch = table_.branch();
     Properties repeated;
     for (const auto& [key, value] : progress) summary[key] = repeated[branch_property(key, branch)] = value;
+    if (!round.keys.empty()) repeated[branch_property(kHasRowsKey, branch)] = leaves_rows_ ? "true" : "false";
     Offsets reached = metadata_.reached;
     for (const Round::Span& span : round.spans)
       reached[span.topic][span.partition] = std::max(reached[span.topic][span.partition], span.end);
@@ -150,6 +161,7 @@ class Attempt {
   const int64_t sequence_;
   const Snapshot snapshot_;
   std::vector<Manifest> manifests_;
+  bool leaves_rows_ = false;
 };
 
 /// The connector's offsets and checksums, as members of a summary.
@@ -169,6 +181,29 @@ Result<Properties> progress_after(const Table& table, const Round& round, std::s
 
 }  // namespace
 
+Status check_not_emptied(Table& table) {
+  const Metadata& metadata = table.metadata();
+  if (metadata.offsets.empty() || text_of(metadata.summary, "engine-name") == kEngine ||
+      text_of(metadata.properties, branch_property(kHasRowsKey, table.branch())) != "true")
+    return {};
+  // These totals are optional, and a compaction can leave deletes for rows that it has removed.
+  if (number_of(metadata.summary, "total-records", 0) >
+      number_of(metadata.summary, "total-position-deletes", INT64_MAX))
+    return {};
+  if (metadata.head) {
+    TRY_ASSIGN(const std::vector<Manifest> manifests,
+               read_manifest_list(table.storage(), metadata.snapshots.at(*metadata.head)));
+    TRY_ASSIGN(const int64_t rows, RowFinder(table, {metadata.row.children.front()}).count_rows(manifests));
+    if (rows > 0) return {};
+  }
+  return Error(ErrorCode::invalid_config, fmt::format("another program has emptied {}, so it lacks the rows "
+                                                      "that the sink has written. Roll the table back, "
+                                                      "and restart the task; or fill it with a connector "
+                                                      "that has another name. If the rows were removed on "
+                                                      "purpose, set behavior.on.target.loss=ignore",
+                                                      table.name()));
+}
+
 Status commit(Table& table, const Round& round, RowFinder* finder) {
   io::PosixRandom random;
   connect::Context& context = table.environment().context;
@@ -178,6 +213,7 @@ Status commit(Table& table, const Round& round, RowFinder* finder) {
   std::vector<std::string> refused;  // files that no snapshot can ever have
   for (int attempt = 1, failures = 0;; ++attempt) {
     TRY_ASSIGN(const Properties progress, progress_after(table, round, context.connector()));
+    if (round.checks_rows) TRY(check_not_emptied(table));
     const int64_t sequence = metadata.last_sequence;
     const std::string requirement = table.head_requirement();
     std::vector<std::string> written;

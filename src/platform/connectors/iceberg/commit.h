@@ -34,7 +34,12 @@ struct Round {
   std::vector<DataFile> files;
   ChangedKeys keys;
   std::map<uint32_t, std::vector<int64_t>> replaced;  ///< positions in `files`
+  bool checks_rows = false;                           ///< with check_not_emptied(), before each attempt
 };
+
+/// For the table of a change stream, whose offsets survive a DELETE, a TRUNCATE and a REPLACE TABLE. Errors: invalid_config, if
+/// another engine has removed all rows; those of Storage.
+Status check_not_emptied(Table& table);
 
 /// `finder` is needed if the round has keys. Errors: those of Table and Storage; unavailable() if the round is dropped.
 Status commit(Table& table, const Round& round, RowFinder* finder);

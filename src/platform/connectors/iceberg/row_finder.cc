@@ -113,6 +113,14 @@ Status RowFinder::visit_rows(std::span<const Manifest> manifests, std::span<cons
   return {};
 }
 
+Result<int64_t> RowFinder::count_rows(std::span<const Manifest> manifests) {
+  TRY(list_files(manifests));
+  int64_t count = 0;
+  for (const auto& [location, rows] : data_files_)
+    count += std::clamp<int64_t>(rows.file->rows - rows.deleted_count, 0, INT64_MAX - count);
+  return count;
+}
+
 void RowFinder::forget_matches() {
   for (auto& [location, rows] : data_files_) rows.matches.reset();
 }

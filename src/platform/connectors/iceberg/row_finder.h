@@ -40,6 +40,8 @@ class RowFinder {
   /// Visits these columns, which are not nested, of all rows of that snapshot. Errors: as find(), and those of `visit`.
   Status visit_rows(std::span<const Manifest> manifests, std::span<const Field> columns,
                     const std::function<Status(std::span<const serde::Value>)>& visit);
+  /// The rows of that snapshot that no position delete names. Errors: as find().
+  Result<int64_t> count_rows(std::span<const Manifest> manifests);
   /// Call it before find() gets other keys. Until then, find() searches only the files that are new.
   void forget_matches();
 

@@ -2,6 +2,8 @@
 //
 // A commit happens only before the records of a put() are looked at. The dead letters of all earlier records are then
 // stored, so a task that skips those records after a kill loses none.
+#include <ranges>
+
 #include "base/strings/text.h"
 #include "platform/connectors/batch_sink.h"
 #include "platform/connectors/iceberg/iceberg.h"
@@ -29,6 +31,7 @@ class Sink final : public connect::SinkTask {
   Status put(std::span<const connect::Record> records) override {
     TRY(failure_);
     TRY(commit_due());
+    if (records.empty()) TRY(check_while_idle());
     const int64_t now_ms = context_.wall_ms();
     for (size_t i = 0; i < records.size(); ++i) {
       const Status written = write(records[i], now_ms);
@@ -119,6 +122,23 @@ class Sink final : public connect::SinkTask {
     return {};
   }
 
+  Status check_while_idle() {
+    constexpr int64_t kIdleCheckMs = 60'000;
+    if (!settings_.upserts || !context_.checks_target() ||
+        std::abs(context_.wall_ms() - checked_ms_) < kIdleCheckMs)
+      return {};
+    checked_ms_ = context_.wall_ms();
+    std::set<std::string> names(std::from_range, settings_.tables | std::views::filter(is_table_name));
+    names.insert_range(std::views::keys(tables_));
+    for (const std::string& name : names) {
+      Table table(name, environment_);
+      // A commit reports the other problems.
+      if (!table.refresh() || !table.exists()) continue;
+      if (Status kept = check_not_emptied(table); kept.code() == ErrorCode::invalid_config) return kept;
+    }
+    return {};
+  }
+
   Status keep_budget() {
     while (true) {
       size_t files = 0, rounds = 0;
@@ -142,6 +162,7 @@ class Sink final : public connect::SinkTask {
   std::map<std::string, TableWriter, std::less<>> tables_;
   Router router_{settings_};
   service::Budget::Lease lease_;
+  int64_t checked_ms_ = 0;
   bool must_commit_ = false;
   Status failure_;  // for the next put()
 };

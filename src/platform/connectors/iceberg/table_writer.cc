@@ -12,6 +12,10 @@ constexpr size_t kColumnMetricsBytes = 256;
 /// The credentials that a catalog gives expire.
 constexpr int64_t kRefreshMs = 300'000;
 
+bool is_repair(const connect::Origin& origin) {
+  return origin.history == &connect::kUnknownHistory;
+}
+
 std::optional<int64_t> entry_of(const Offsets& offsets, const Round::Span& span) {
   const auto topic = offsets.find(span.topic);
   if (topic == offsets.end() || !topic->second.contains(span.partition)) return std::nullopt;
@@ -48,8 +52,7 @@ Result<Round::Span*> TableWriter::span_of(const connect::Origin& origin) {
 
 Status TableWriter::check_rollback(const connect::Origin& origin, const Round::Span& span) const {
   const int64_t reached = entry_of(table_.metadata().reached, span).value_or(0);
-  const bool is_repair = origin.history == &connect::kUnknownHistory;
-  if (reached <= span.end || origin.fetched->offset < reached || is_repair ||
+  if (reached <= span.end || origin.fetched->offset < reached || is_repair(origin) ||
       context_.note(*origin.where) == connect::kChosenByUserNote)
     return {};
   return Error(
@@ -78,7 +81,11 @@ Status TableWriter::write(const connect::Origin& origin, const Change& change, i
     TRY(table_.refresh());
     if (!table_.exists()) return {};
   }
-  if (records_ == 0) TRY(shaper_.follow_table(change));
+  if (records_ == 0) {
+    TRY(shaper_.follow_table(change));
+    round_.checks_rows =
+        table_.environment().settings.upserts && context_.checks_target() && !is_repair(origin);
+  }
   TRY(apply(change));
   if (span->first < 0) span->first = offset;
   span->end = offset + 1;

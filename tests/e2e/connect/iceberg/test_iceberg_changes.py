@@ -98,6 +98,42 @@ def test_an_operation_field_a_rollback_and_a_new_partitioning(sink, table):
     assert [row["op"] for row in table.rows()] == ["U", "I", "I"]
 
 
+def delete(table, where):
+    table.readers.python("delete", catalog=table.catalog.url, table=table.name, where=where)
+
+
+def test_a_table_that_another_engine_has_emptied_stops_the_sink(sink, table):
+    sink.create(table.settings, UPSERTS)
+    apply(sink, [{"id": 1}, {"id": 2}])
+    delete(table, "id = 1")
+    apply(sink, [{"id": 3}])
+    full = table.head()
+    delete(table, "true")
+    sink.produce([{"id": 4}])
+    assert "has emptied" in sink.await_failure() and table.ids() == []
+    table.set_reference("main", full)
+    sink.create(table.settings, UPSERTS)
+    sink.await_committed(4)
+    assert table.ids() == [2, 3, 4]
+
+    with sink.stopped():
+        delete(table, "true")
+    assert "has emptied" in sink.await_failure(), "an idle task notices it, too"
+    sink.create(table.settings, UPSERTS, {"behavior.on.target.loss": "ignore"})
+    apply(sink, [{"id": 5}])
+    assert table.ids() == [5]
+
+
+def test_a_table_that_the_stream_has_emptied_may_be_cleaned_up(sink, table):
+    sink.create(table.settings, UPSERTS)
+    apply(sink, [{"id": 1}, {"id": 2}], ["1", "2"])
+    apply(sink, [None, None], ["1", "2"])
+    delete(table, "true")
+    assert table.snapshots()[-1]["summary"].get("engine-name") != "millrace"
+    apply(sink, [{"id": 3}], ["3"])
+    assert table.ids() == [3]
+
+
 def test_a_widened_key_merges_no_rows(sink, table):
     keyed = {
         "iceberg.tables.upsert-mode-enabled": "true",

@@ -61,9 +61,15 @@ def rewrite(catalog, table, file, options):
         change.add_files([file])
 
 
+def delete(catalog, table, where):
+    RestCatalog("lake", uri=catalog).load_table(table).delete(where)
+
+
 for line in sys.stdin:
     name, arguments = json.loads(line)
     try:
-        print(json.dumps([None, {"read": read, "rewrite": rewrite}[name](**arguments)], default=plain), flush=True)
+        print(
+            json.dumps([None, {"read": read, "rewrite": rewrite, "delete": delete}[name](**arguments)], default=plain), flush=True
+        )
     except Exception:
         print(json.dumps([traceback.format_exc(), None]), flush=True)

@@ -40,6 +40,8 @@ inline std::string checksums_key(std::string_view connector) {
 inline std::string reached_key(std::string_view connector) {
   return "millrace.reached." + std::string(connector);
 }
+/// The property, for branch_property(), that says whether the latest commit of any change stream has left rows in the table.
+inline constexpr const char* kHasRowsKey = "millrace.has-rows";
 /// The table's property that repeats the member `key` of the branch's summaries.
 inline std::string branch_property(const std::string& key, const std::string& branch) {
   return key + (branch == "main" ? "" : "@" + branch);
