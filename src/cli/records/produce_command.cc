@@ -19,7 +19,7 @@
 #include "cli/records/registry_access.h"
 #include "cli/topics/topic_names.h"
 #include "cli/units.h"
-#include "client/admin/topics/configs.h"
+#include "client/admin/topics/delay_check.h"
 #include "client/admin/topics/expiry_check.h"
 #include "io/posix_clock.h"
 #include "io/posix_error.h"
@@ -190,21 +190,6 @@ client::ProducerRecord bare_record(const Produce& options) {
   return r;
 }
 
-/// Kafka would store the header, and deliver the record at once.
-Status check_delays(Session& session, const std::string& topic) {
-  const std::string key = "message.deliver.at.enable";
-  const auto described = client::describe_configs(session, {.topic = topic}, {key});
-  if (described.code() == ErrorCode::topic_authorization_failed ||
-      described.code() == ErrorCode::unknown_topic_or_partition)
-    return {};
-  TRY(described);
-  if (!described->configs.empty() && described->configs[0].value == "true") return {};
-  return Error(ErrorCode::invalid_argument,
-               "the records would be delivered at once, because " +
-                   (described->configs.empty() ? "this cluster has no delayed delivery"
-                                               : fmt::format("{} has {}=false", topic, key)));
-}
-
 Status feed_lines(const Produce& options, Session& session, Feed& feed, JsonInput json, int descriptor) {
   std::optional<TextDecoder> decoder;
   const bool is_text = options.encoding != "binary";
@@ -364,7 +349,7 @@ Status execute(const Produce& options, const CommandContext& context) {
     TRY(topic_named(*session, options.topic));
     p.create_topics = false;
   }
-  if (options.delay_ms >= 0 || options.deliver_at_ms >= 0) TRY(check_delays(*session, options.topic));
+  if (options.delay_ms >= 0 || options.deliver_at_ms >= 0) TRY(client::check_delays(*session, options.topic));
   Feed feed(*session, p, encode, options.allows_expired);
   std::optional<ProgressLine> line;
   if (::isatty(descriptor) != 1) {  // it would overwrite what the user types

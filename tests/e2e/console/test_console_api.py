@@ -131,6 +131,18 @@ def test_a_repeated_change_has_no_second_effect(site):
     assert len(consume(site.servers, "repeated")) == 2
 
 
+def test_a_delay_is_rejected_where_it_would_have_no_effect(site):
+    record = {"value": "x", "headers": [{"key": "deliver-at", "value": "2020-01-01T00:00:00Z"}]}
+    site.api("POST", "topics/undelayed", {"configs": {"message.deliver.at.enable": "false"}})
+    refused = site.api("POST", "topics/undelayed/records", {"records": [record], "delayed": True}, 400)
+    assert "delivered at once" in refused["message"]
+    assert site.api("POST", "topics/undelayed/records", {"records": [record]})["offset"] == 0, (
+        "the header can mean something else"
+    )
+    fill(site, "delayed", [])
+    assert site.api("POST", "topics/delayed/records", {"records": [record], "delayed": True})["offset"] == 0
+
+
 def test_an_import_names_the_line_that_a_broker_rejects(site):
     site.api("POST", "topics/keyed", {"configs": {"cleanup.policy": "compact"}})
     records = [{"key": None if n == 37 else str(n), "value": "v"} for n in range(100)]

@@ -1,6 +1,7 @@
 // Writing records: from a form, from a file, and from a dead letter topic.
 #include <fmt/format.h>
 
+#include "client/admin/topics/delay_check.h"
 #include "client/admin/topics/expiry_check.h"
 #include "platform/blocking/producer.h"
 #include "platform/console/api/connect_secrets.h"
@@ -42,6 +43,13 @@ Answer produce_records(const Call& call) {
   TRY(call.visitor->check(security::Operation::write, topic.name));
   if (member(call.body, "records").size() > kProducedRecordsMax)
     return bad_request("A request can have at most 5,000 records.");
+  // The header alone does not show a delay, because a topic may use it for something else.
+  if (member(call.body, "delayed") == true) {
+    const Status delays = client::check_delays(call.session(), topic.name);
+    if (delays.code() == ErrorCode::invalid_argument)
+      return bad_request("Nothing was sent: " + delays.error().message + ".");
+    TRY(delays);
+  }
   std::vector<client::ProducerRecord> records;
   const std::shared_ptr<registry::Client> schemas = call.schemas();
   client::ExpiryCheck expiry(call.session());

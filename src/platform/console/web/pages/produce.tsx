@@ -201,6 +201,7 @@ export function Produce({ topic, record, close }: Close & { topic: Topic; record
   const submit = async () => {
     const stored = await change<{ partition: number; offset: Long }>("POST", pathOf("topics", target, "/records"), {
       records: [timedLine()],
+      delayed: !!delay,
     });
     announce(
       <a href={recordLink(target, stored.partition, stored.offset)}>
