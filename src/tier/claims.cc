@@ -85,6 +85,22 @@ bool is_point_of(const Ancestry& ancestry, const PointName& point) {
   return next == ancestry.end() || point.number <= next->last_point_number;
 }
 
+bool has_been_in(const std::vector<Ancestry>& claimed, meta::TimelineId id) {
+  return std::ranges::any_of(claimed, [&](const Ancestry& ancestry) {
+    return id == meta::kRootTimeline || std::ranges::contains(ancestry, id, &meta::Timeline::id);
+  });
+}
+
+bool is_point_of_relative(const Ancestry& own, const std::vector<Ancestry>& claimed, const PointName& point) {
+  const auto is_own = [&](const meta::Timeline& timeline) {
+    return std::ranges::contains(own, timeline.id, &meta::Timeline::id);
+  };
+  return is_own({point.timeline}) || std::ranges::any_of(claimed, [&](const Ancestry& other) {
+           return std::ranges::contains(other, point.timeline, &meta::Timeline::id) &&
+                  std::ranges::any_of(other, is_own);
+         });
+}
+
 std::vector<History> histories_of(const std::vector<Ancestry>& claimed,
                                   const std::set<meta::TimelineId>& retired, const StoredPoints& points) {
   if (points.empty()) return {};
@@ -160,11 +176,7 @@ Task<Claims> list_claims(Store store, Uuid cluster) {
   co_return claims;
 }
 
-// The points come first, because a running cluster stores a claim before the points of that timeline. Without a lost claim, its
-// points form a history of their own, so the operator can still choose them.
-Task<std::vector<History>> read_histories(Store store, Uuid cluster) {
-  CO_TRY_ASSIGN(const StoredPoints points, co_await list_points(store, cluster));
-  CO_TRY_ASSIGN(const Claims claims, co_await list_claims(store, cluster));
+Task<std::vector<Ancestry>> read_claims(Store store, Uuid cluster, Claims claims) {
   std::vector<Ancestry> claimed;
   for (const auto& [id, size] : claims.sizes) {
     const Result<Slice> bytes = co_await store.get(timeline_key(cluster, id, kClaimSuffix), 0, size);
@@ -172,6 +184,15 @@ Task<std::vector<History>> read_histories(Store store, Uuid cluster) {
     Ancestry ancestry = bytes ? decode_claim(bytes->view()) : Ancestry();
     if (!ancestry.empty()) claimed.push_back(std::move(ancestry));
   }
+  co_return claimed;
+}
+
+// The points come first, because a running cluster stores a claim before the points of that timeline. Without a lost claim, its
+// points form a history of their own, so the operator can still choose them.
+Task<std::vector<History>> read_histories(Store store, Uuid cluster) {
+  CO_TRY_ASSIGN(const StoredPoints points, co_await list_points(store, cluster));
+  CO_TRY_ASSIGN(const Claims claims, co_await list_claims(store, cluster));
+  CO_TRY_ASSIGN(const std::vector<Ancestry> claimed, co_await read_claims(store, cluster, claims));
   co_return histories_of(claimed, claims.retired, points);
 }
 

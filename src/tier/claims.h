@@ -42,6 +42,11 @@ Ownership ownership_of(const meta::Timelines& own, const Claims& claims);
 /// Whether the history with this ancestry has begun the point.
 bool is_point_of(const Ancestry& ancestry, const PointName& point);
 
+/// Whether one of the `claimed` histories has been in the timeline `id`.
+bool has_been_in(const std::vector<Ancestry>& claimed, meta::TimelineId id);
+/// Whether the point is of this cluster or a copy of its disks, and not of another cluster that had the same id.
+bool is_point_of_relative(const Ancestry& own, const std::vector<Ancestry>& claimed, const PointName& point);
+
 /// The restore points of one copy of a cluster, including those that it shares with others.
 struct History {
   meta::TimelineId id;  ///< its latest timeline
@@ -58,6 +63,8 @@ Result<History> choose_history(const std::vector<History>& histories, meta::Time
 /// Claims the last timeline of `ancestry`.
 Task<> store_claim(Store store, Uuid cluster, Ancestry ancestry);
 Task<Claims> list_claims(Store store, Uuid cluster);
+/// The content of the listed claims, without those that are lost or damaged.
+Task<std::vector<Ancestry>> read_claims(Store store, Uuid cluster, Claims claims);
 /// Needs no metadata.
 Task<std::vector<History>> read_histories(Store store, Uuid cluster);
 

@@ -20,7 +20,8 @@ struct FindRequest {
 };
 
 struct FindReply {
-  /// `found_again`: the receiver's process has also met an earlier process of the asker. Needs meta::kFormatTimelines.
+  /// `found_again`: the receiver's process has also met an earlier process of the asker. The asker must support
+  /// meta::kFormatTimelines.
   enum class Verdict : uint8_t { unknown, found, missing, found_again };
   Verdict verdict = Verdict::unknown;  ///< while it is unknown, the asker repeats the request
   std::string problem{};               ///< why the receiver cannot search; empty if it only needs more time

@@ -156,12 +156,20 @@ tier::Task<PointMaker::Made> PointMaker::make(ManifestReads reads, int64_t deadl
   co_return Made{number, checked ? "" : checked.error().message};
 }
 
-// An empty cluster that was given the id of a lost one must not hide that cluster's points behind its own.
+// An empty cluster that was given the id of a lost one must not hide that cluster's points behind its own. The points of a copy of
+// this cluster's disks are no obstacle, because their timelines keep them apart.
 tier::Task<> PointMaker::check_store_is_new() {
   if (c_.views.image().last_point_number() > 0) co_return {};
   const Uuid cluster = c_.views.image().cluster_id();
   CO_TRY_ASSIGN(const tier::StoredPoints found, co_await tier::list_points(c_.store(), cluster));
-  if (found.empty() || c_.views.image().last_point_number() > 0) co_return {};
+  if (found.empty()) co_return {};
+  CO_TRY_ASSIGN(tier::Claims claims, co_await tier::list_claims(c_.store(), cluster));
+  CO_TRY_ASSIGN(const std::vector<tier::Ancestry> claimed,
+                co_await tier::read_claims(c_.store(), cluster, std::move(claims)));
+  const auto is_of_relative = [&](const tier::StoredPoint& point) {
+    return tier::is_point_of_relative(c_.views.image().timelines().ancestry, claimed, point.name);
+  };
+  if (c_.views.image().last_point_number() > 0 || std::ranges::all_of(found, is_of_relative)) co_return {};
   co_return Error(
       ErrorCode::inconsistent_cluster_id,
       fmt::format("{} in the object store has restore points of an earlier cluster with the same id. "

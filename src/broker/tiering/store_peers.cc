@@ -24,6 +24,11 @@ std::vector<BrokerId> unfenced_brokers(const meta::Image& image) {
   return live;
 }
 
+bool supports_timelines(const meta::Broker& broker) {
+  const auto levels = broker.features.find(std::string(meta::kFormatFeature));
+  return levels != broker.features.end() && levels->second.max_level >= meta::kFormatTimelines;
+}
+
 }  // namespace
 
 void StorePeers::step(const meta::Image& image) {
@@ -117,7 +122,8 @@ void StorePeers::ask(const meta::Broker& broker) {
              on_reply);
 }
 
-tier::FindReply StorePeers::on_request(const meta::Image& image, const tier::FindRequest& request) {
+tier::FindReply StorePeers::on_request(const meta::Image& image, const tier::FindRequest& request,
+                                       bool is_copy) {
   const meta::Broker* asker = image.broker(request.asker);
   if (asker == nullptr || !request.key.starts_with(tier::broker_prefix(image.cluster_id(), asker->id)))
     return {};
@@ -129,8 +135,8 @@ tier::FindReply StorePeers::on_request(const meta::Image& image, const tier::Fin
   const std::optional<Status> result = search.key == request.key ? search.result : std::nullopt;
   if (result && result->ok()) {
     const auto first = first_met_.find(asker->id);
-    const bool is_again = first != first_met_.end() && first->second != asker->incarnation &&
-                          image.format_level() >= meta::kFormatTimelines;
+    const bool is_again = first != first_met_.end() && first->second != asker->incarnation && !is_copy &&
+                          supports_timelines(*asker);
     return {is_again ? Verdict::found_again : Verdict::found};
   }
   if (result && result->code() == ErrorCode::not_found) return {Verdict::missing};

@@ -23,8 +23,8 @@ class StorePeers {
   /// Call it about once a second.
   void step(const meta::Image& image);
   /// The first request for an object only starts the search, because a slow store must not delay the other replies on that
-  /// connection.
-  tier::FindReply on_request(const meta::Image& image, const tier::FindRequest& request);
+  /// connection. `is_copy`: this broker's own disks may belong to a copy of the cluster, so it cannot tell that another has rejoined.
+  tier::FindReply on_request(const meta::Image& image, const tier::FindRequest& request, bool is_copy);
 
   /// Fails unless each other live broker has found an object of this one since both have started, and has missed none since. If
   /// all others are down, one of them must have.

@@ -64,7 +64,9 @@ void Tiering::begin_stop() {
 
 tier::FindReply Tiering::on_find_request(const tier::FindRequest& request) {
   if (!with_store_) return {.problem = "it has no remote.log.storage.url"};
-  return stopping_ ? tier::FindReply() : with_store_->peers.on_request(views_.image(), request);
+  return stopping_
+             ? tier::FindReply()
+             : with_store_->peers.on_request(views_.image(), request, with_store_->timelines.owes_claim());
 }
 
 void Tiering::refresh() {

@@ -6,6 +6,8 @@
 #include "broker/tiering/store_peers.h"
 #include "broker/tiering/tier_commit.h"
 #include "io/copied_directory.h"
+#include "ledger/metadata_check.h"
+#include "ledger/quorum_recovery.h"
 #include "tier/remote_log.h"
 
 namespace millrace::broker {
@@ -21,6 +23,14 @@ constexpr std::string_view kRetiredProblem =
     "deletes nothing there. Stop this copy, or give it a copy of the store. If this one is the original, "
     "stop the other, and run `millrace backup take-over` here";
 
+// A starting broker learns from the controller which entries are committed, and gets the later ones together with them.
+std::optional<meta::TimelineId> timeline_on_disk(io::Disk& disk, const std::string& directory) {
+  const Result<ledger::MetadataVerdict> log =
+      ledger::verify_metadata_log(disk, io::join_path(directory, ledger::kMetadataLogDirectory));
+  if (!log || log->findings.damages > 0) return std::nullopt;
+  return log->image.timelines().current();
+}
+
 }  // namespace
 
 TimelineKeeper::TimelineKeeper(const BrokerEnvironment& env, const BrokerConfig& config,
@@ -32,7 +42,8 @@ TimelineKeeper::TimelineKeeper(const BrokerEnvironment& env, const BrokerConfig&
       controller_(controller),
       peers_(peers),
       copied_path_(io::join_path(config.log_dirs.front(), io::kCopiedFile)),
-      owes_claim_(env.disk->exists(copied_path_)) {}
+      owes_claim_(env.disk->exists(copied_path_)),
+      copied_in_(owes_claim_ ? timeline_on_disk(*env.disk, config.log_dirs.front()) : std::nullopt) {}
 
 tier::Store TimelineKeeper::store() const {
   return {*env_.control_loop, env_.remote->store};
@@ -50,9 +61,11 @@ bool TimelineKeeper::needs_new() const {
 }
 
 void TimelineKeeper::step() {
-  if (is_keeping_ || views_.image().format_level() < meta::kFormatTimelines) return;
+  // The brokers that know of a move may restart before the upgrade is finalized.
+  const bool has_timelines = views_.image().format_level() >= meta::kFormatTimelines;
+  if (is_keeping_ || (!has_timelines && !(owes_claim_ && peers_.has_rejoined(views_.image())))) return;
   is_keeping_ = true;
-  tier::spawn(keep(), [this](const Status& kept) {
+  tier::spawn(has_timelines ? keep() : forget_copy(), [this](const Status& kept) {
     kept_ = kept;
     is_keeping_ = false;
   });
@@ -116,8 +129,9 @@ tier::Task<meta::TimelineId> TimelineKeeper::claim() {
 // Any foreign claim will do, also the one that another broker of this copy has stored.
 tier::Task<> TimelineKeeper::claim_for_original() {
   CO_TRY_ASSIGN(const tier::Ownership found, co_await look());
+  CO_TRY_ASSIGN(const bool is_retired, co_await is_original_retired());
   if (!owes_claim_) co_return {};
-  if (found.foreign.empty() && !peers_.has_rejoined(views_.image())) {
+  if (found.foreign.empty() && !is_retired && !peers_.has_rejoined(views_.image())) {
     const meta::Image& image = views_.image();
     tier::Ancestry ancestry =
         tier::with_continuation(image.timelines().ancestry, image.timelines().current());
@@ -125,6 +139,21 @@ tier::Task<> TimelineKeeper::claim_for_original() {
     CO_TRY(co_await tier::store_claim(store(), image.cluster_id(), std::move(ancestry)));
     ownership_.foreign.insert(id);  // the listings may lag
   }
+  co_return co_await forget_copy();
+}
+
+// The other brokers of this copy may have started earlier, and the operator may have retired the history of the original since.
+tier::Task<bool> TimelineKeeper::is_original_retired() {
+  if (!copied_in_ || *copied_in_ == views_.image().timelines().current()) co_return false;
+  const Uuid cluster = views_.image().cluster_id();
+  CO_TRY_ASSIGN(tier::Claims claims, co_await tier::list_claims(store(), cluster));
+  std::erase_if(claims.sizes, [&](const auto& claim) { return !claims.retired.contains(claim.first); });
+  CO_TRY_ASSIGN(const std::vector<tier::Ancestry> retired,
+                co_await tier::read_claims(store(), cluster, std::move(claims)));
+  co_return tier::has_been_in(retired, *copied_in_);
+}
+
+tier::Task<> TimelineKeeper::forget_copy() {
   CO_TRY(co_await tier::run_on_disk<void>(
       *env_.disk, *env_.control_loop,
       [disk = env_.disk, path = copied_path_] { return disk->remove_if_exists(path); }));

@@ -2,7 +2,7 @@
 // (tier/claims.h). Every broker does so, and the controller accepts the first of their requests. Runs on the control loop.
 //
 // An original that is stopped cannot answer a claim. So a broker whose disks are a copy (io/copied_directory.h) first stores one on
-// the original's behalf, unless it has rejoined a cluster that kept running.
+// the original's behalf, unless it has rejoined a cluster that kept running, or the operator has taken the folder over since the copy.
 #pragma once
 
 #include "broker/request/broker_config.h"
@@ -33,6 +33,8 @@ class TimelineKeeper {
   /// Retires all foreign timelines, and ends the retirement of the own ones. Returns the former.
   tier::Task<std::set<meta::TimelineId>> take_over();
 
+  /// Whether this broker's disks are a copy, and it has not acted on that yet.
+  bool owes_claim() const { return owes_claim_; }
   /// As of the last listing.
   const tier::Ownership& ownership() const { return ownership_; }
   /// The time that another copy gets to notice a new claim, and to answer with one of its own.
@@ -45,6 +47,8 @@ class TimelineKeeper {
   bool needs_new() const;
   tier::Task<> keep();
   tier::Task<> claim_for_original();
+  tier::Task<bool> is_original_retired();
+  tier::Task<> forget_copy();
 
   const BrokerEnvironment& env_;
   const BrokerConfig& config_;
@@ -52,8 +56,9 @@ class TimelineKeeper {
   ControllerChannel& controller_;
   const StorePeers& peers_;
   const std::string copied_path_;
-  bool owes_claim_;                          // for the original of these disks
-  std::optional<meta::TimelineId> claimed_;  // the last one that this process has stored
+  bool owes_claim_;                                  // for the original of these disks
+  const std::optional<meta::TimelineId> copied_in_;  // the timeline that such disks had at the start
+  std::optional<meta::TimelineId> claimed_;          // the last one that this process has stored
   tier::Ownership ownership_;
   std::optional<int64_t> looked_ms_;  // monotonic
   Status kept_;                       // by the last step

@@ -5,13 +5,14 @@ The brokers have default settings, except where a test would otherwise wait for 
 
 import contextlib
 import shutil
+import tarfile
 import time
 
 import pytest
 
 from lib.clusters.cluster_under_test import Cluster, Loopback
 from lib.faults import loop_image
-from lib.harness import eventually
+from lib.harness import ROOT, eventually
 from lib.tiering import (
     COLLECTION_S,
     EARLIEST,
@@ -177,23 +178,36 @@ def test_a_restore_does_not_prefer_a_copy_to_an_original_that_never_returned(fol
         assert read(new.servers, "t") == values
 
 
+def test_a_copy_may_make_the_first_restore_point(folder):
+    with with_defaults(folder, "backup.interval.ms=-1", t={}) as production:
+        eventually(lambda: list(production.store.glob("*/timelines/*")))
+        with copy_of(production) as staging:
+            eventually(lambda: staging.rows("backup", "list"), 30, 0.1)
+        assert production.take_over()
+        production.settings.remove("backup.interval.ms=-1")
+        production.restart()
+        production.rows("backup", "now")
+        production.rows("backup", "verify")
+
+
+def move_disks(node):
+    node.kill()
+    shutil.copytree(node.directory.rename(node.folder / "old"), node.directory)
+    shutil.rmtree(node.folder / "old")
+
+
+def await_settled(cluster, *nodes):
+    """The brokers have acted on their moves."""
+    eventually(lambda: cluster.asked("backup", "now"), 60, 0.5)
+    eventually(lambda: not any((node.directory / "disk-identity.copied").exists() for node in nodes), 60)
+
+
 def test_the_disks_of_one_broker_may_move_but_not_those_of_all(folder):
     cluster = Cluster(folder, Loopback(), 3, [*in_folder(folder / "store"), "backup.interval.ms=3600000"])
     nodes = list(cluster.nodes.values())
 
-    def move(*moved):
-        for node in moved:
-            node.kill()
-        for node in moved:
-            shutil.copytree(node.directory.rename(node.folder / "old"), node.directory)
-            shutil.rmtree(node.folder / "old")
-            node.spawn()
-        assert cluster.wait_full("t")
-        eventually(lambda: cluster.asked("backup", "now"), 60, 0.5)
-        eventually(lambda: not any((node.directory / "disk-identity.copied").exists() for node in nodes), 60)
-
-    def reports():
-        return [OTHER_COPY in node.get("/health")[1] for node in nodes]
+    def reports(*asked):
+        return [OTHER_COPY in node.get("/health")[1] for node in asked]
 
     try:
         cluster.start()
@@ -201,11 +215,57 @@ def test_the_disks_of_one_broker_may_move_but_not_those_of_all(folder):
         for partition in range(3):
             write(cluster.servers, "t", 1, partition=partition)
         eventually(lambda: cluster.asked("backup", "now"), 60, 0.5)
-        move(nodes[0])
-        assert cluster.asked("backup", "take-over", "--yes") == [] and not any(reports())
-        move(*nodes)
-        eventually(lambda: all(reports()), 60, 0.2)
+        move_disks(nodes[0])
+        nodes[0].spawn()
+        assert cluster.wait_full("t")
+        await_settled(cluster, *nodes)
+        assert cluster.asked("backup", "take-over", "--yes") == [] and not any(reports(*nodes))
+
+        *early, late = nodes
+        for node in nodes:
+            node.kill()
+        for node in nodes:
+            move_disks(node)
+        for node in early:
+            node.spawn()
+        assert cluster.ready()
+        eventually(lambda: all(reports(*early)), 60, 0.2)
         assert cluster.asked("backup", "take-over", "--yes")
-        eventually(lambda: not any(reports()), 60, 0.2)
+        eventually(lambda: not any(reports(*early)), 60, 0.2)
+        late.spawn()
+        assert cluster.wait_full("t")
+        await_settled(cluster, *nodes)
+        assert cluster.asked("backup", "take-over", "--yes") == [] and not any(reports(*nodes))
+
+        for node in nodes:
+            node.kill()
+        for node in nodes:
+            move_disks(node)
+            node.spawn()
+        assert cluster.ready()
+        eventually(lambda: all(reports(*nodes)), 60, 0.2)  # an earlier take-over does not cover this move
+    finally:
+        cluster.stop()
+
+
+def test_a_broker_that_was_moved_before_the_upgrade_is_finalized_raises_no_alarm(folder):
+    cluster = Cluster(folder, Loopback(), 1, [*in_folder(folder / "store"), "backup.interval.ms=3600000"])
+    with tarfile.open(ROOT / "tests/formats/level-2.tar.xz") as archive:
+        archive.extractall(folder, filter="data")
+    (folder / "stopped").rename(cluster.nodes[1].directory)
+    try:
+        cluster.start()
+        assert cluster.ready() and cluster.add(2)
+        first, moved = cluster.nodes.values()
+        await_settled(cluster)
+        move_disks(moved)
+        moved.spawn()
+        assert cluster.ready()
+        await_settled(cluster, moved)
+        first.kill()  # the only witness of the move
+        first.spawn()
+        assert cluster.ready() and cluster.tool("cluster", "finalize", "--yes")[0] == 0
+        await_settled(cluster, moved)
+        assert cluster.asked("backup", "take-over", "--yes") == []
     finally:
         cluster.stop()

@@ -59,6 +59,15 @@ TEST_CASE("timelines: a point belongs to a history that began it before it left 
   CHECK(is_point_of(kCopy, point_in(4, 99).name));
 }
 
+TEST_CASE("timelines: the points of a copy differ from those of another cluster with the same id",
+          "[backup]") {
+  const Ancestry stranger{{Id(7), 0}};
+  CHECK(is_point_of_relative(kOriginal, {kCopy, stranger}, point_in(4, 40).name));
+  CHECK(is_point_of_relative(kOriginal, {}, point_in(2, 40).name));
+  CHECK_FALSE(is_point_of_relative(kOriginal, {kCopy, stranger}, point_in(7, 40).name));
+  CHECK_FALSE(is_point_of_relative(kOriginal, {kCopy, stranger}, point_in(0, 5).name));
+}
+
 TEST_CASE("timelines: a restore takes a point only if all live histories agree on it", "[backup]") {
   const StoredPoints points{point_in(0, 5), point_in(2, 22), point_in(2, 28), point_in(4, 40)};
   const auto choose = [&](const std::vector<Ancestry>& claimed, const std::set<Id>& retired, Id wanted,
