@@ -22,6 +22,8 @@ class Inserter {
   Inserter(SourcePtr target, const SchemasPtr& schemas);
   ~Inserter();
 
+  const SourcePtr& target() const { return target_; }
+
   Result<InsertedRecord> from_values(const ast::Statement& statement, const Environment& environment);
   /// An object with a member for each column that is not NULL. Names match in any case.
   Result<InsertedRecord> from_json(std::string_view object);

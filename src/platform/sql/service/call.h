@@ -6,13 +6,16 @@
 
 namespace millrace::sql {
 
+class Inserter;
+
 struct ClientCall {
   Engine& engine;
   Job& job;
   std::shared_ptr<Caller> caller{};  ///< null on routes that need no login
   SqlSettings overrides{};
   Variables variables{};
-  std::vector<std::string> warnings{};  ///< of the current statement
+  std::vector<std::string> warnings{};   ///< of the current statement
+  std::shared_ptr<Inserter> inserter{};  ///< of the previous statement, if that was INSERT VALUES
 
   const http::Request& request() const { return job.exchange().request(); }
   const std::string& user() const { return request().principal.text; }

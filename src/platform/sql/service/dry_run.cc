@@ -57,7 +57,8 @@ Status DryRun::check(const ast::Statement& statement) {
     TRY(call_.check_describe(statement, state_.catalog));
     TRY_ASSIGN(const SourcePtr target, insert_target(statement.name, state_.catalog));
     TRY(call_.check_write(target->topic));
-    TRY(Inserter(target, schemas_).from_values(statement, environment(state_.catalog)));
+    if (!inserter_ || inserter_->target() != target) inserter_ = std::make_shared<Inserter>(target, schemas_);
+    TRY(inserter_->from_values(statement, environment(state_.catalog)));
   }
   if (statement.kind != Kind::describe_source && statement.kind != Kind::explain) return {};
   TRY_ASSIGN(const Catalog visible, call_.caller->visible(state_.catalog));
@@ -83,6 +84,7 @@ Environment DryRun::environment(const Catalog& catalog) {
 }
 
 Status DryRun::apply_command(const ast::Statement& statement) {
+  inserter_.reset();
   TRY(call_.check_describe(statement, state_.catalog));
   TRY_ASSIGN(Prepared prepared, call_.prepare(statement, environment(state_.catalog)));
   if (prepared.change.skipped) return {};

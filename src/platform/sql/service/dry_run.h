@@ -24,6 +24,7 @@ class DryRun {
   ServiceState state_;
   std::map<std::string, std::optional<TopicShape>> topics_;  // looked up, created or deleted
   std::shared_ptr<PendingSchemas> schemas_;                  // null without a registry
+  std::shared_ptr<Inserter> inserter_;                       // of the latest insert
 };
 
 }  // namespace millrace::sql

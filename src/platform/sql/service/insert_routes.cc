@@ -127,13 +127,14 @@ class InsertStream {
 }  // namespace
 
 Status insert_values(ClientCall& call, const ast::Statement& statement) {
-  TRY_ASSIGN(const StatePtr state, call.engine.current_state());
+  // As in /inserts-stream, only the first of several rows waits for the command topic and registers the schemas.
+  TRY_ASSIGN(const StatePtr state, call.inserter ? call.engine.state() : call.engine.current_state());
   TRY(call.check_describe(statement, state->catalog));
   TRY_ASSIGN(const SourcePtr target, insert_target(statement.name, state->catalog));
   TRY(call.check_write(target->topic));
-  TRY_ASSIGN(
-      InsertedRecord row,
-      Inserter(target, call.caller->schemas()).from_values(statement, call.environment(state->catalog)));
+  if (!call.inserter || call.inserter->target() != target)
+    call.inserter = std::make_shared<Inserter>(target, call.caller->schemas());
+  TRY_ASSIGN(InsertedRecord row, call.inserter->from_values(statement, call.environment(state->catalog)));
   const blocking::Deliveries sent =
       call.caller->send({record_to_insert(*target, std::move(row))}, state->sequence);
   return sent[0].ok() ? Status() : insert_failure(sent[0].error());

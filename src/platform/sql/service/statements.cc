@@ -172,6 +172,7 @@ Result<Json> run_assertion(ClientCall& call, const ast::Statement& s) {
 /// Null if the statement has no entity.
 Result<Json> run_statement(ClientCall& call, const ast::Statement& s) {
   using Kind = ast::StatementKind;
+  if (s.kind != Kind::insert_values) call.inserter.reset();
   if (is_command(s.kind)) return run_command(call, s);
   switch (s.kind) {
     case Kind::insert_values:
@@ -282,7 +283,7 @@ Json warning_entity(const std::string& message) {
   return {{"@type", "warning_entity"}, {"message", message}};
 }
 
-// Each statement reads the command topic to its end first, so commandSequenceNumber needs no attention.
+// Each statement, or run of inserts, reads the command topic to its end first, so commandSequenceNumber needs no attention.
 Status serve_statements(ClientCall& call) {
   TRY_ASSIGN(const Json body, parse_body(call.request().body));
   Json entities = Json::array();
