@@ -192,7 +192,8 @@ Result<RecordRenderer> make_renderer(const Consume& options, const CommandContex
     }
     if (!options.grep.empty() && !has_text(wanted, r)) return false;
     if (context.output == Output::json) {
-      out += record_json(r, *decoded);
+      registry::append_record_json(r, *decoded, out);
+      out += '\n';
     } else {
       if (prepare) prepare(r);
       format.append(out, r);

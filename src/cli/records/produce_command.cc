@@ -96,7 +96,7 @@ class Feed {
   }
 
   /// Waits while too much is in flight. Errors: those of the encoder, cancelled, the first delivery's failure.
-  Status add(client::ProducerRecord record, const Json* line = nullptr) {
+  Status add(client::ProducerRecord record, const registry::JsonLine* line = nullptr) {
     TRY(encode_(record, line));
     if (!std::exchange(has_begun_, true)) TRY(create_missing_topic(session_, record.topic));
     if (const Status kept = expiry_ ? expiry_->check(record.topic, record.timestamp_ms) : Status();
@@ -202,6 +202,7 @@ Status feed_lines(const Produce& options, Session& session, Feed& feed, JsonInpu
   const bool skips_blank_lines = options.input == "json" || !options.key_separator.empty() ||
                                  options.tombstone || !options.schemas.value.empty() ||
                                  options.schemas.format;
+  const registry::JsonLine* const copied = options.input == "json" ? &json.line : nullptr;
   const std::function<Status(std::string_view)> one = [&](std::string_view line) -> Status {
     const int64_t number = lines.number();
     if (is_text)
@@ -219,7 +220,7 @@ Status feed_lines(const Produce& options, Session& session, Feed& feed, JsonInpu
     const bool is_read = record.ok();
     if (record.code() == ErrorCode::invalid_record)
       feed.drop_unsent();  // the lines before are out of order, too
-    const Status added = is_read ? feed.add(std::move(record).value(), json.line.get()) : record.error();
+    const Status added = is_read ? feed.add(std::move(record).value(), copied) : record.error();
     if (added.ok() || (is_read && added.code() != ErrorCode::invalid_argument)) return added;
     const bool is_indented = trim(line) == "{" || trim(line) == "[";
     return Error(added.code(),
@@ -296,11 +297,10 @@ Result<client::ProducerRecord> record_of_line(const Produce& options, std::strin
                                               JsonInput& json) {
   client::ProducerRecord r = bare_record(options);
   if (options.input == "json") {
-    TRY_ASSIGN(Json object, parse_line(line));
-    if (const Status ordered = json.order.check(object); !ordered.ok() && !options.any_order)
+    TRY(json.line.parse(line));
+    if (const Status ordered = json.order.check(json.line); !ordered.ok() && !options.any_order)
       return Error(ordered.code(), ordered.error().message + "; sort the lines, or use --any-order");
-    TRY_ASSIGN(client::ProducerRecord read, json.reader.read(object));
-    json.line = std::make_shared<const Json>(std::move(object));
+    TRY_ASSIGN(client::ProducerRecord read, json.reader.read(json.line));
     if (options.keep_partition && !read.partition)
       return Error(ErrorCode::invalid_argument, "--keep-partition needs the field \"partition\"");
     if (options.keep_partition) r.partition = read.partition;

@@ -46,7 +46,7 @@ Status execute(const Produce& options, const CommandContext& context);
 struct JsonInput {
   registry::JsonLineReader reader{};
   registry::OffsetOrder order{};
-  std::shared_ptr<const serde::Json> line{};  ///< the last one that was read
+  registry::JsonLine line{};  ///< the last one that was read
 };
 
 /// The record for one line, given without its newline. Errors: invalid_argument, and those of JsonInput.

@@ -1,7 +1,6 @@
 #include "cli/records/record_format.h"
 
 #include "base/strings/text.h"
-#include "cli/output/json.h"
 #include "cli/output/terminal.h"
 
 namespace millrace::cli {
@@ -135,16 +134,11 @@ std::string record_json(const client::ConsumedRecord& record, const registry::Js
   return line;
 }
 
-Result<Json> parse_line(std::string_view line) {
-  Result<Json> object = serde::parse_exact(line, {.bytes_max = line.size()});
-  return object.ok() ? std::move(object)
-                     : Error(ErrorCode::invalid_argument, "not JSON: " + object.error().message);
-}
-
 bool is_record_json(std::string_view line) {
   if (!line.starts_with("{\"topic\":")) return false;
-  const Result<Json> object = parse_line(line);
-  return object.ok() && object->contains("timestamp_type") && registry::JsonLineReader().read(*object).ok();
+  registry::JsonLine object;
+  return object.parse(line).ok() && !object.json("timestamp_type").empty() &&
+         registry::JsonLineReader().read(object).ok();
 }
 
 }  // namespace millrace::cli

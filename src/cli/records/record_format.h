@@ -31,8 +31,6 @@ class RecordFormat {
 
 /// registry::append_record_json() and a line break.
 std::string record_json(const client::ConsumedRecord& record, const registry::JsonParts& embedded = {});
-/// Error: invalid_argument.
-Result<serde::Json> parse_line(std::string_view line);
 /// Whether record_json() has written this line.
 bool is_record_json(std::string_view line);
 

@@ -2,8 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <nlohmann/json.hpp>
-
 #include "base/binary/crc32c.h"
 #include "cli/records/registry_access.h"
 #include "meta/options.h"
@@ -76,10 +74,10 @@ std::string line_field(serde::RecordPart part, std::string_view name) {
 
 /// The same JSON can mean another value in another schema, and a schema id another schema in another registry.
 /// `wanted` has the fingerprints of the parts that are encoded, and "" for a key that has no schema.
-Status check_same_schemas(const std::map<serde::RecordPart, std::string>& wanted, const serde::Json& line,
-                          const client::ProducerRecord& copy, bool converts) {
+Status check_same_schemas(const std::map<serde::RecordPart, std::string>& wanted,
+                          const registry::JsonLine& line, const client::ProducerRecord& copy, bool converts) {
   for (const serde::RecordPart part : {serde::RecordPart::key, serde::RecordPart::value}) {
-    const auto original = serde::string_member(line, line_field(part, "fingerprint"));
+    const auto original = line.string(serde::part_name(part), "_fingerprint");
     const std::optional<Bytes>& data = part == serde::RecordPart::key ? copy.key : copy.value;
     if (original && wanted.contains(part) && wanted.at(part).empty())
       return Error(ErrorCode::invalid_argument,
@@ -170,13 +168,13 @@ Result<RecordEncoder> make_record_encoder(const RecordSchemas& schemas, const st
     writers.emplace_back(choice.part, *made);
     wanted[choice.part] = Fingerprints().of(made->schema);
   }
-  return RecordEncoder([=](client::ProducerRecord& produced, const serde::Json* line) -> Status {
+  return RecordEncoder([=](client::ProducerRecord& produced, const registry::JsonLine* line) -> Status {
     if (line && !wanted.empty()) TRY(check_same_schemas(wanted, *line, produced, schemas.convert));
     for (const auto& [part, writer] : writers) {
       std::optional<registry::RecordWriter> for_message;
       const bool message_is_open =
           writer.schema->format() == serde::Format::protobuf && writer.message.empty();
-      const auto name = line ? serde::string_member(*line, line_field(part, "message")) : std::nullopt;
+      const auto name = line ? line->string(serde::part_name(part), "_message") : std::nullopt;
       if (name && message_is_open) {
         const auto path = serde::protobuf_message_path(*writer.schema, *name);
         if (!path.ok()) return Error(path.code(), path.error().message + kOtherMessageHint);

@@ -28,7 +28,7 @@ bool names_a_schema(const std::optional<Bytes>& data, const RecordHeaders& heade
 
 /// Replaces the JSON in a record by its encoding. `line` is null, or the record as `consume --json` prints it; such a
 /// record must keep its schema, message, fields and digits. Error: invalid_argument.
-using RecordEncoder = std::function<Status(client::ProducerRecord&, const serde::Json* line)>;
+using RecordEncoder = std::function<Status(client::ProducerRecord&, const registry::JsonLine* line)>;
 /// Registers schema files under the topic's subjects. "registry" selects the latest version.
 Result<RecordEncoder> make_record_encoder(const RecordSchemas& schemas, const std::string& topic,
                                           const CommandContext& context);

@@ -1,1 +1,2 @@
-millrace_module(registry DEPS serde http service client blocking PRIVATE_LIBS simdjson::simdjson OpenSSL::Crypto)
+millrace_module(registry HOT client/json_lines client/record_codec
+  DEPS serde http service client blocking PRIVATE_LIBS simdjson::simdjson OpenSSL::Crypto)

@@ -15,7 +15,8 @@ namespace {
 constexpr int64_t kNow = 1'700'000'000'000;
 
 Result<client::ProducerRecord> read_back(std::string_view line) {
-  TRY_ASSIGN(const Json object, parse_line(line));
+  registry::JsonLine object;
+  TRY(object.parse(line));
   return registry::JsonLineReader().read(object);
 }
 
@@ -85,6 +86,41 @@ TEST_CASE("a number in a JSON line keeps its digits") {
   const std::string line = record_json(r, {.value = true});
   CHECK(line.contains(as_text(*r.value)));
   CHECK(read_back(line)->value == r.value);
+}
+
+TEST_CASE("a JSON line can be spelled in any way") {
+  const auto record =
+      read_back(R"( { "value" : "old", "k\u0065y": "\u00e9\/\n\"", "partition": 7, "value": {"a": [1, "x"]},)"
+                R"( "headers": [ {"value": "/wA=", "value_encoding": "base64", "key": "h"} ] } )");
+  REQUIRE(record.ok());
+  CHECK(as_text(*record->key) == "é/\n\"");
+  CHECK(as_text(*record->value) == R"({"a":[1,"x"]})");
+  CHECK(record->partition == 7);
+  CHECK(record->headers == RecordHeaders{{"h", Bytes{0xff, 0}}});
+  for (const char* bad :
+       {"", "7", R"(["value"])", "{}", R"({"value":1)", R"({"value":1,"kay":2})",
+        R"({"value":1,"partition":1.0})", R"({"value":1,"partition":-2})", R"({"value":1,"headers":{}})",
+        R"({"value":1,"headers":[1]})", R"({"value":1,"value_encoding":null})",
+        R"({"value":1,"value_encoding":"base64"})", R"({"value":1,"inexact":true})"}) {
+    CAPTURE(bad);
+    CHECK(read_back(bad).code() == ErrorCode::invalid_argument);
+  }
+}
+
+TEST_CASE("an Avro value is inexact only if its JSON has lost something") {
+  const auto survives = [](std::string_view type, const Bytes& data) {
+    const serde::ParsedSchemaPtr schema = serde::parse_schema(serde::Format::avro, type).value();
+    std::string json;
+    REQUIRE(schema->to_json(data, json).ok());
+    return registry::survives_json({schema, {}, data}, serde::RecordPart::value, json);
+  };
+  CHECK(survives(R"("string")", {6, 0xef, 0xbf, 0xbd}));  // U+FFFD itself
+  CHECK(survives(R"("string")", {6, 'N', 'a', 'N'}));
+  CHECK_FALSE(survives(R"("string")", {2, 0xff}));
+  CHECK(survives(R"("double")", {0, 0, 0, 0, 0, 0, 0xf8, 0x7f}));
+  CHECK_FALSE(survives(R"("double")", {1, 0, 0, 0, 0, 0, 0xf8, 0x7f}));
+  CHECK(survives(R"({"type":"map","values":"int"})", {4, 2, 'a', 2, 2, 'b', 4, 0}));
+  CHECK_FALSE(survives(R"({"type":"map","values":"int"})", {4, 2, 'a', 2, 2, 'a', 4, 0}));
 }
 
 TEST_CASE("tables") {

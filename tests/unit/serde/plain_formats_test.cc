@@ -3,6 +3,7 @@
 
 #include "platform/serde/delimited.h"
 #include "platform/serde/json/document.h"
+#include "platform/serde/json/exact_text.h"
 #include "platform/serde/json/scalars.h"
 #include "platform/serde/json/tokens.h"
 #include "platform/serde/primitive.h"
@@ -167,6 +168,35 @@ TEST_CASE("plain json: integers and strings of any length are written and read b
       }
     }
   }
+}
+
+TEST_CASE("json document: its exact text needs no document") {
+  const auto check = [](const std::string& text, const JsonLimits& limits = {}) {
+    const Result<Json> document = parse_exact(text, limits);
+    std::string out = "before";
+    const Status copied = append_exact_json(text, out, limits);
+    CAPTURE(text);
+    CHECK(copied.code() == document.code());
+    CHECK(out == "before" + (document.ok() ? dump_exact(*document) : ""));
+  };
+  for (const std::string text : {R"( {"a" : [1.50, -0.0, 1e30, 10, {}, []], "b":{"a":null,"c":true}} )",
+                                 R"(["\u00e9\/\ud83d\ude00\u001f", "é\n\\\"", false, 18446744073709551616])",
+                                 R"({"a":1,"\u0062":2,"c":1e308})"}) {
+    for (size_t at = 0; at < text.size(); ++at) {
+      check(text.substr(0, at + 1));
+      check(std::string(text).erase(at, 1));
+      for (const char other : std::string_view("\"\\,:[]{}-019aeu. \t\0\xff", 20)) {
+        std::string changed = text;
+        changed[at] = other;
+        check(changed);
+      }
+    }
+  }
+  check("[[]]", {.depth_max = 2});
+  check("[[[]]]", {.depth_max = 2});
+  check(R"({"a":1,"b":2})", {.members_max = 1});
+  check("[1,2]", {.values_max = 2});
+  check("[1,2]", {.bytes_max = 4});
 }
 
 TEST_CASE("json document: order is kept and limits hold") {

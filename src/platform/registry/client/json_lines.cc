@@ -2,15 +2,18 @@
 
 #include <algorithm>
 
-#include <fmt/core.h>
+#include <fmt/compile.h>
 
 #include <nlohmann/json.hpp>
 
 #include "base/strings/json_string.h"
 #include "base/strings/similar_names.h"
+#include "base/strings/text.h"
 #include "base/strings/utf8.h"
 #include "platform/registry/client/client.h"
 #include "platform/registry/client/editable_json.h"
+#include "platform/serde/json/exact_text.h"
+#include "platform/serde/json/tokens.h"
 #include "security/crypto.h"
 
 namespace millrace::registry {
@@ -27,11 +30,9 @@ void put_bytes(std::string_view field, std::optional<ByteView> bytes, bool is_js
   std::string_view encoding;
   if (!bytes) {
     out += "null";
-  } else if (const Result<Json> parsed =
-                 is_json ? serde::parse_exact(as_text(*bytes)) : ErrorCode::parse_error;
-             parsed.ok()) {
-    out += serde::dump_exact(*parsed);
-    if (parsed->is_string() || parsed->is_null()) encoding = "json";
+  } else if (const size_t start = out.size();
+             is_json && serde::append_exact_json(as_text(*bytes), out).ok()) {
+    if (out[start] == '"' || out[start] == 'n') encoding = "json";
   } else if (is_utf8(*bytes)) {
     append_json_string(as_text(*bytes), out);
   } else {
@@ -46,39 +47,54 @@ Error not_a_record(const std::string& why) {
 }
 
 /// A missing field is null.
-Result<std::optional<Bytes>> get_bytes(const Json& object, const std::string& field) {
-  const Json* found = serde::find_member(object, field);
-  const Json* encoding = serde::find_member(object, field + "_encoding");
-  if (encoding != nullptr && *encoding == "json")
-    return std::optional(to_bytes(found ? serde::dump_exact(*found) : "null"));
-  if (found == nullptr || found->is_null()) return std::optional<Bytes>();
-  if (encoding == nullptr)
-    return std::optional(
-        to_bytes(found->is_string() ? found->get<std::string>() : serde::dump_exact(*found)));
-  if (*encoding != "base64")
-    return not_a_record(field + "_encoding must be base64, json, schema, plain or tagged");
-  const auto bytes = found->is_string() ? security::from_base64(found->get<std::string>()) : std::nullopt;
-  if (!bytes) return not_a_record("the " + field + " is not base64");
+Result<std::optional<Bytes>> get_bytes(const JsonLine& object, std::string_view field) {
+  const std::string_view found = object.json(field);
+  const std::string_view encoding = object.json(field, "_encoding");
+  if (encoding == R"("json")") return std::optional(to_bytes(found.empty() ? "null" : found));
+  if (found.empty() || found == "null") return std::optional<Bytes>();
+  const std::optional<std::string> text = object.string(field);
+  if (encoding.empty()) return std::optional(to_bytes(text ? std::string_view(*text) : found));
+  if (encoding != R"("base64")")
+    return not_a_record(fmt::format("{}_encoding must be base64, json, schema, plain or tagged", field));
+  auto bytes = text ? security::from_base64(*text) : std::nullopt;
+  if (!bytes) return not_a_record(fmt::format("the {} is not base64", field));
   return bytes;
 }
 
 /// A missing or null field is -1.
-Result<int64_t> get_number(const Json& object, const std::string& field, int64_t most) {
-  const Json* found = serde::find_member(object, field);
-  if (found == nullptr || found->is_null()) return int64_t{-1};
-  const int64_t number = serde::integer_member(object, field).value_or(-2);
-  if (number < -1 || number > most) return not_a_record(field + " is not a valid number");
-  return number;
+Result<int64_t> get_number(const JsonLine& object, std::string_view field, int64_t most) {
+  const std::string_view found = object.json(field);
+  if (found.empty() || found == "null") return int64_t{-1};
+  const std::optional<int64_t> number = parse_integer<int64_t>(found, -1, most);
+  if (!number) return not_a_record(fmt::format("{} is not a valid number", field));
+  return *number;
 }
 
 /// A mistyped field would lose its content without notice.
-Status check_record_fields(const Json& object, const char* what, const std::vector<std::string>& known) {
-  if (!object.is_object() || !object.contains("value"))
+Status check_record_fields(const JsonLine& object, const char* what, const std::vector<std::string>& known) {
+  if (object.json("value").empty())
     return not_a_record(std::string(what) + " must be a JSON object with the field \"value\"");
-  for (const auto& field : object.items()) {
-    if (!std::ranges::contains(known, field.key()))
-      return not_a_record(what + (" has no field " + field.key()) +
-                          did_you_mean(similar_names(field.key(), known)));
+  for (const JsonLine::Member& member : object.members()) {
+    if (std::ranges::contains(known, member.name)) continue;
+    const std::string name(member.name);
+    return not_a_record(what + (" has no field " + name) + did_you_mean(similar_names(name, known)));
+  }
+  return {};
+}
+
+Status get_headers(std::string_view json, client::ProducerRecord& record) {
+  static const std::vector<std::string> kOfHeader = {"key", "key_encoding", "value", "value_encoding"};
+  if (json.empty() || json == "null") return {};
+  if (!json.starts_with('[')) return not_a_record("headers must be an array");
+  serde::JsonChildren items(json);
+  JsonLine header;
+  for (std::string_view name, text; items.next(name, text);) {
+    TRY(header.parse(text));
+    TRY(check_record_fields(header, "a header", kOfHeader));
+    TRY_ASSIGN(const std::optional<Bytes> key, get_bytes(header, "key"));
+    if (!key) return not_a_record("a header must have a key");
+    TRY_ASSIGN(std::optional<Bytes> value, get_bytes(header, "value"));
+    record.headers.emplace_back(as_text(*key), std::move(value));
   }
   return {};
 }
@@ -88,9 +104,13 @@ Status check_record_fields(const Json& object, const char* what, const std::vect
 void append_record_json(const client::ConsumedRecord& record, const JsonParts& embedded, std::string& out) {
   const bool has_append_time = record.timestamp_type == record::TimestampType::log_append_time;
   append_json_string(record.topic, out += R"({"topic":)");
-  fmt::format_to(std::back_inserter(out),
-                 R"(,"partition":{},"offset":{},"timestamp_ms":{},"timestamp_type":"{}",)", record.partition,
-                 record.offset, record.timestamp_ms, has_append_time ? "log_append_time" : "create_time");
+  char numbers[160];
+  out.append(
+      numbers,
+      fmt::format_to(numbers,
+                     FMT_COMPILE(R"(,"partition":{},"offset":{},"timestamp_ms":{},"timestamp_type":"{}",)"),
+                     record.partition, record.offset, record.timestamp_ms,
+                     has_append_time ? "log_append_time" : "create_time"));
   put_bytes("key", record.key, embedded.key, out);
   put_bytes("value", record.value, embedded.value, out += ',');
   out += R"(,"headers":[)";
@@ -110,16 +130,51 @@ Json json_of_record(const client::ConsumedRecord& record) {
   return Json::parse(text);
 }
 
+Status JsonLine::parse(std::string_view text) {
+  text_.clear();
+  members_.clear();
+  const Status valid =
+      serde::append_exact_json(text, text_, {.bytes_max = text.size(), .members_max = 1'000'000});
+  if (!valid.ok()) return not_a_record("not JSON: " + valid.error().message);
+  serde::JsonChildren children(text_);
+  for (std::string_view name, value; children.next(name, value) && !name.empty();)
+    members_.push_back({name.substr(1, name.size() - 2), value});
+  return {};
+}
+
+std::string_view JsonLine::json(std::string_view name, std::string_view suffix) const {
+  for (const Member& member : members_) {
+    if (member.name.size() == name.size() + suffix.size() && member.name.starts_with(name) &&
+        member.name.ends_with(suffix))
+      return member.json;
+  }
+  return {};
+}
+
+std::optional<std::string> JsonLine::string(std::string_view name, std::string_view suffix) const {
+  const std::string_view quoted = json(name, suffix);
+  if (!quoted.starts_with('"')) return std::nullopt;
+  std::string content;
+  content.reserve(quoted.size() - 2);
+  serde::append_unquoted_json(quoted, content);
+  return content;
+}
+
 Result<client::ProducerRecord> JsonLineReader::read(const Json& object) {
-  static const std::vector<std::string> kOfHeader = {"key", "key_encoding", "value", "value_encoding"};
+  JsonLine line;
+  TRY(line.parse(serde::dump_exact(object)));
+  return read(line);
+}
+
+Result<client::ProducerRecord> JsonLineReader::read(const JsonLine& object) {
   static const std::vector<std::string> kOfRecord = {
       "topic",          "partition",     "offset",          "timestamp_ms",
       "timestamp_type", "key",           "key_encoding",    "value",
       "value_encoding", "headers",       "key_schema_id",   "value_schema_id",
       "key_message",    "value_message", "key_fingerprint", "value_fingerprint"};
-  if (object.contains("masked"))
+  if (!object.json("masked").empty())
     return not_a_record("the console has hidden parts of this record, so it cannot be stored again");
-  if (object.contains("inexact"))
+  if (!object.json("inexact").empty())
     return not_a_record(
         "a copy would differ from the original, which its JSON does not show completely; "
         "remove the field \"inexact\" from the line to accept that");
@@ -128,28 +183,18 @@ Result<client::ProducerRecord> JsonLineReader::read(const Json& object) {
   TRY_ASSIGN(record.timestamp_ms, get_number(object, "timestamp_ms", INT64_MAX));
   TRY_ASSIGN(const int64_t partition, get_number(object, "partition", INT32_MAX));
   if (partition >= 0) record.partition = static_cast<int32_t>(partition);
-  const Json* headers = serde::find_member(object, "headers");
-  const Json none;
-  if (headers == nullptr) headers = &none;
-  if (!headers->is_null() && !headers->is_array()) return not_a_record("headers must be an array");
-  for (const Json& header : *headers) {
-    TRY(check_record_fields(header, "a header", kOfHeader));
-    TRY_ASSIGN(const std::optional<Bytes> key, get_bytes(header, "key"));
-    if (!key) return not_a_record("a header must have a key");
-    TRY_ASSIGN(std::optional<Bytes> value, get_bytes(header, "value"));
-    record.headers.emplace_back(as_text(*key), std::move(value));
-  }
+  TRY(get_headers(object.json("headers"), record));
   TRY_ASSIGN(record.key, read_part(object, serde::RecordPart::key, record));
   TRY_ASSIGN(record.value, read_part(object, serde::RecordPart::value, record));
   return record;
 }
 
-Result<std::optional<Bytes>> JsonLineReader::read_part(const Json& object, serde::RecordPart part,
+Result<std::optional<Bytes>> JsonLineReader::read_part(const JsonLine& object, serde::RecordPart part,
                                                        const client::ProducerRecord& record) {
-  const std::string field(serde::part_name(part));
-  const std::optional<std::string> encoding = serde::string_member(object, field + "_encoding");
+  const std::string_view field = serde::part_name(part);
+  const std::optional<std::string> encoding = object.string(field, "_encoding");
   if (encoding != "schema" && encoding != "plain" && encoding != "tagged") return get_bytes(object, field);
-  const std::optional<std::string> json = serde::string_member(object, field);
+  const std::optional<std::string> json = object.string(field);
   if (!json) return not_a_record(fmt::format("with this encoding, the {} must be a string of JSON", field));
   std::optional<Bytes> header;
   for (const auto& [name, value] : record.headers) {
@@ -169,12 +214,12 @@ Result<std::optional<Bytes>> JsonLineReader::read_part(const Json& object, serde
 }
 
 // Readers follow the header if there is one, so it also decides here.
-Result<const RecordWriter*> JsonLineReader::writer_for(const Json& object, serde::RecordPart part,
+Result<const RecordWriter*> JsonLineReader::writer_for(const JsonLine& object, serde::RecordPart part,
                                                        const std::optional<Bytes>& header) {
   if (schemas_ == nullptr) return not_a_record("there is no schema registry");
   const std::string field(serde::part_name(part));
   TRY_ASSIGN(const int64_t id, get_number(object, field + "_schema_id", INT32_MAX));
-  const std::string message = serde::text_member(object, field + "_message");
+  const std::string message = object.string(field, "_message").value_or("");
   const std::string key = fmt::format("{} {} {} {}", field, id, message, header ? as_text(*header) : "");
   if (const auto known = writers_.find(key); known != writers_.end()) return &known->second;
   if (writers_.size() == kWritersMax) writers_.clear();
@@ -197,12 +242,12 @@ Result<const RecordWriter*> JsonLineReader::writer_for(const Json& object, serde
   return &(writers_[key] = std::move(writer));
 }
 
-Status OffsetOrder::check(const Json& object) {
-  const std::optional<int64_t> partition = serde::integer_member(object, "partition"),
-                               offset = serde::integer_member(object, "offset");
+Status OffsetOrder::check(const JsonLine& object) {
+  const std::optional<int64_t> partition = parse_integer(object.json("partition")),
+                               offset = parse_integer(object.json("offset"));
   if (!partition || !offset) return {};
   if (last_.size() == kOrderedPartitionsMax) last_.clear();
-  const auto entry = last_.try_emplace({serde::text_member(object, "topic"), *partition}, *offset);
+  const auto entry = last_.try_emplace({object.string("topic").value_or(""), *partition}, *offset);
   const int64_t before = std::exchange(entry.first->second, *offset);
   if (before <= *offset) return {};
   return Error(

@@ -25,6 +25,33 @@ void append_record_json(const client::ConsumedRecord& record, const JsonParts& e
 /// The same as a document, without embedded parts.
 serde::Json json_of_record(const client::ConsumedRecord& record);
 
+/// The members of a line, or of a header in it, as pieces of its text.
+class JsonLine {
+ public:
+  struct Member {
+    std::string_view name;
+    std::string_view json;  ///< as dump_exact() writes it
+  };
+
+  JsonLine() = default;
+  JsonLine(const JsonLine&) = delete;
+  JsonLine& operator=(const JsonLine&) = delete;
+  ~JsonLine() = default;
+
+  /// Replaces the content. JSON that is no object has no members. Error: invalid_argument.
+  Status parse(std::string_view text);
+
+  const std::vector<Member>& members() const { return members_; }
+  /// Of the member whose name is `name` and `suffix` together; empty if there is none.
+  std::string_view json(std::string_view name, std::string_view suffix = "") const;
+  /// Nothing if the member is absent or has another type.
+  std::optional<std::string> string(std::string_view name, std::string_view suffix = "") const;
+
+ private:
+  std::string text_;
+  std::vector<Member> members_;
+};
+
 /// Reads the lines for one topic. For one thread.
 class JsonLineReader {
  public:
@@ -34,12 +61,13 @@ class JsonLineReader {
 
   /// Only "value" is required; topic and offset are not used. Can block on the registry. Errors: invalid_argument,
   /// also for an unknown field, and those of make_record_writer().
+  Result<client::ProducerRecord> read(const JsonLine& object);
   Result<client::ProducerRecord> read(const serde::Json& object);
 
  private:
-  Result<std::optional<Bytes>> read_part(const serde::Json& object, serde::RecordPart part,
+  Result<std::optional<Bytes>> read_part(const JsonLine& object, serde::RecordPart part,
                                          const client::ProducerRecord& record);
-  Result<const RecordWriter*> writer_for(const serde::Json& object, serde::RecordPart part,
+  Result<const RecordWriter*> writer_for(const JsonLine& object, serde::RecordPart part,
                                          const std::optional<Bytes>& header);
 
   Client* const schemas_;
@@ -52,7 +80,7 @@ class JsonLineReader {
 class OffsetOrder {
  public:
   /// Error: invalid_record, if the offset is lower than the previous one of its topic and partition.
-  Status check(const serde::Json& object);
+  Status check(const JsonLine& object);
 
  private:
   std::map<std::pair<std::string, int64_t>, int64_t> last_;

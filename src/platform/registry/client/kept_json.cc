@@ -4,6 +4,7 @@
 
 #include <cstdlib>
 #include <nlohmann/json.hpp>
+#include <unordered_map>
 
 #include "base/strings/text.h"
 #include "platform/serde/decimal.h"
@@ -49,8 +50,13 @@ Status compare(const Json& typed, const Json& stored, const std::string& name, M
     for (size_t i = 0; i < typed.size(); ++i) TRY(compare(typed[i], stored[i], name, missing));
   }
   if (!typed.is_object()) return {};
+  const Json::object_t none;
+  const Json::object_t& kept = stored.is_object() ? stored.get_ref<const Json::object_t&>() : none;
+  // A search in the object itself is linear.
+  std::unordered_map<std::string_view, const Json*> by_name(kept.size());
+  for (const auto& [key, value] : kept) by_name[key] = &value;
   for (const auto& member : typed.items()) {
-    const Json* found = serde::find_member(stored, member.key());
+    const Json* found = by_name[member.key()];
     if (found == nullptr && !member.value().is_null() && missing == MissingMembers::reject)
       return Error(ErrorCode::invalid_record, "it has no field " + member.key());
     if (found != nullptr) TRY(compare(member.value(), *found, member.key(), missing));
@@ -61,6 +67,7 @@ Status compare(const Json& typed, const Json& stored, const std::string& name, M
 }  // namespace
 
 Status check_kept(std::string_view typed, std::string_view stored, MissingMembers missing) {
+  if (typed == stored) return {};
   TRY_ASSIGN(const Json typed_json,
              serde::parse_exact(typed, {.bytes_max = typed.size(), .values_max = kValuesMax}));
   TRY_ASSIGN(const Json stored_json,

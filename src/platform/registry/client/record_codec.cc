@@ -2,12 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <nlohmann/json.hpp>
-
 #include "platform/registry/client/client.h"
 #include "platform/registry/client/kept_json.h"
 #include "platform/serde/json/codec.h"
-#include "platform/serde/json/document.h"
+#include "platform/serde/json/exact_text.h"
 #include "platform/serde/protobuf/protobuf.h"
 
 namespace millrace::registry {
@@ -141,9 +139,15 @@ Result<RecordWriter> make_record_writer(Client& client, const SchemaChoice& choi
 bool survives_json(const StoredDatum& stored, serde::RecordPart part, std::string_view json) {
   const bool is_json = stored.schema->format() == serde::Format::json_schema;
   if (is_json && part == serde::RecordPart::value) return true;
-  const Result<serde::Json> parsed = serde::parse_exact(json);
-  const std::string in_line = parsed.ok() ? serde::dump_exact(*parsed) : std::string(json);
+  std::string in_line;
+  const bool is_valid = serde::append_exact_json(json, in_line).ok();
+  if (!is_valid) in_line = json;
   if (is_json) return in_line == as_text(stored.bytes);
+  // Avro's JSON loses only the bits of a NaN, equal keys of a map, and bytes that are not UTF-8. The last two show in the
+  // line: it has a key once, and U+FFFD without the escape that the writer gave it.
+  if (stored.schema->format() == serde::Format::avro && part == serde::RecordPart::value && is_valid &&
+      in_line == json && !json.contains("NaN"))
+    return true;
   Bytes again;
   if (!stored.schema->from_json(in_line, again, stored.message).ok()) return false;
   if (std::ranges::equal(stored.bytes, again)) return true;

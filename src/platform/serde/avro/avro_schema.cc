@@ -1,6 +1,8 @@
 // The ParsedSchema of Avro.
 #include "platform/serde/avro/avro_schema.h"
 
+#include <mutex>
+
 #include "platform/serde/avro/binary.h"
 #include "platform/serde/avro/json_encoding.h"
 #include "platform/serde/avro/printer.h"
@@ -85,7 +87,7 @@ class AvroSchema final : public ParsedSchema {
 
   Status to_json(ByteView data, std::string& out, MessagePath) const override {
     Arena arena;
-    TRY_ASSIGN(const Value value, decoder({}, {}).value()->decode(data, arena));
+    TRY_ASSIGN(const Value value, decode(data, arena));
     return avro::write_json(root_, value, out);
   }
 
@@ -98,6 +100,14 @@ class AvroSchema final : public ParsedSchema {
   }
 
  private:
+  /// To prepare a decoder costs more than to read a record. So one is kept, for whichever thread finds it free.
+  Result<Value> decode(ByteView data, Arena& arena) const {
+    const std::unique_lock lock(mutex_, std::try_to_lock);
+    if (!lock) return decoder({}, {}).value()->decode(data, arena);
+    if (!kept_) kept_ = decoder({}, {}).value();
+    return kept_->decode(data, arena);
+  }
+
   avro::Verdict compare_with(const ParsedSchema& writer) const {
     if (writer.format() == Format::avro) return avro::compare(root_, **writer.model());
     return {{Incompatibility{"SCHEMA_TYPE_MISMATCH", "/", "the writer's schema is not an Avro schema"}}, {}};
@@ -105,6 +115,8 @@ class AvroSchema final : public ParsedSchema {
 
   const avro::Document document_;
   const Schema& root_;
+  mutable std::mutex mutex_;
+  mutable std::unique_ptr<Decoder> kept_;
 };
 
 }  // namespace
