@@ -71,7 +71,7 @@ Result<const registry::RegisteredSchema*> RecordText::decode(const serde::Frame&
 
   const registry::RegisteredSchema* schema = &*found->second;
   std::vector<int32_t> message;
-  TRY_ASSIGN(const ByteView payload, frame.payload(schema->parsed->format(), message));
+  TRY_ASSIGN(const ByteView payload, frame.payload(*schema->parsed, message));
   if (schema->parsed->format() == serde::Format::json_schema) {
     out = as_text(payload);
     return schema;

@@ -7,6 +7,7 @@
 #include "base/binary/endian.h"
 #include "base/binary/varint.h"
 #include "base/strings/hex.h"
+#include "platform/serde/protobuf/protobuf.h"
 
 namespace millrace::serde {
 namespace {
@@ -89,6 +90,12 @@ Result<ByteView> Frame::payload(Format format, std::vector<int32_t>& message) co
     }
   }
   return untagged_data_.value_or(rest);
+}
+
+Result<ByteView> Frame::payload(const ParsedSchema& schema, std::vector<int32_t>& message) const {
+  TRY_ASSIGN(const ByteView datum, payload(schema.format(), message));
+  settle_protobuf_message(schema, datum, message);
+  return datum;
 }
 
 std::optional<SubjectStrategy> subject_strategy_from_name(std::string_view name) {

@@ -44,6 +44,8 @@ class Frame {
   const SchemaTag& tag() const { return tag_; }
   /// The encoded datum. `format` is that of the tag's schema; `message` receives the message indexes.
   Result<ByteView> payload(Format format, std::vector<int32_t>& message) const;
+  /// The same with the tag's schema. Indexes that can mean several messages are settled (protobuf/protobuf.h).
+  Result<ByteView> payload(const ParsedSchema& schema, std::vector<int32_t>& message) const;
 
  private:
   SchemaTag tag_;

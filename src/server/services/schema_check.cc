@@ -48,7 +48,7 @@ class SchemaSnapshot::PartCheck {
     TRY_ASSIGN(const serde::Frame frame, serde::Frame::read(*data, tag_header));
     if (!rule_.strict && strategy_ == serde::SubjectStrategy::topic_name) return check_subject(frame.tag());
     if (schema_ == nullptr || frame.tag() != schema_tag_) TRY(find_schema(frame.tag()));
-    TRY_ASSIGN(const ByteView payload, frame.payload(schema_->format(), message_));
+    TRY_ASSIGN(const ByteView payload, frame.payload(*schema_, message_));
     TRY(check_subject(frame.tag()));
     const Status valid = rule_.strict ? schema_->validate(payload, message_) : Status();
     return valid.ok() ? valid : invalid(frame.tag(), "does not match: " + valid.error().message);

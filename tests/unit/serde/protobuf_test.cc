@@ -100,6 +100,29 @@ TEST_CASE("protobuf: the indexes of messages do not count the entries of maps") 
             ->normalized_text() == proto("message A { map<string, int32> m = 1; }")->canonical_text());
 }
 
+TEST_CASE("protobuf: the bytes decide between the messages that an index can mean") {
+  const auto schema = proto(
+      "message M { map<string, string> m = 1; message A { string a = 1; bool both = 9; } "
+      "message B { int32 b = 1; int32 more = 2; bool both = 9; } message C { int32 c = 3; } } "
+      "message N { map<int32, int32> m = 1; map<int32, int32> n = 2; message Only {} } "
+      "message Plain { message A { string a = 1; } message B { int32 b = 1; } }");
+  const auto read_as = [&](std::vector<int32_t> path, const Bytes& data) {
+    Bytes record;
+    append_tag(7, Format::protobuf, path, record);
+    record.insert(record.end(), data.begin(), data.end());
+    testing::must(testing::must(Frame::read(record, std::nullopt)).payload(*schema, path));
+    return schema->name(path);
+  };
+  CHECK(read_as({0, 1}, {8, 1}) == "M.B");
+  CHECK(read_as({0, 1}, {0xa, 1, 'x'}) == "M.A");  // invalid for B
+  CHECK(read_as({0, 2}, {0x10, 1}) == "M.B");      // unknown to C
+  CHECK(read_as({0, 2}, {0x18, 1}) == "M.C");
+  CHECK(read_as({0, 1}, {0x48, 1}) == "M.B");  // fits both
+  CHECK(read_as({0, 1}, {0x78, 1}) == "M.B");  // fits neither
+  CHECK(read_as({1, 1}, {}) == "N.Only");      // declared between the two maps
+  CHECK(read_as({2, 1}, {0xa, 1, 'x'}) == "Plain.B");
+}
+
 TEST_CASE("protobuf: invalid and oversized schemas") {
   const std::pair<std::string, std::string> cases[] = {
       {"message A {\n int32 a; }", "line 2, column 9"},
@@ -204,6 +227,7 @@ TEST_CASE("protobuf: JSON is read and written as libprotobuf does") {
     Bytes data;
     std::string out;
     if (!schema->from_json(json, data).ok()) return "refused";
+    CHECK(testing::must(canonical_protobuf(*schema, {}, data)) == data);
     testing::must(schema->to_json(data, out));
     return nlohmann::json::parse(out);
   };
@@ -216,14 +240,35 @@ TEST_CASE("protobuf: JSON is read and written as libprotobuf does") {
   for (const std::string members :
        {R"("i":-2147483648,"bigI":-9223372036854775808,"u":4294967295,"big_u":18446744073709551615)",
         R"("i":"7","big_i":"9007199254740993","u":1e3,"bigU":"18446744073709551615")",
-        R"("i":1.0,"b":"true")", R"("f":0.1,"d":0.1)", R"("f":"NaN","d":"-Infinity")", R"("f":3,"d":1e300)",
-        R"("d":"2.5","f":1e-7)", R"("d":0.12345678901234567890123)", R"("text":"<\"\u00e9\n>","y":"+/8=")",
-        R"("s":"a","y":"-_8")", R"("e":"ONE","es":[1,"ZERO",7])",
+        R"("i":1.0,"b":"true")",
+        R"("f":0.1,"d":0.1)",
+        R"("f":"NaN","d":"-Infinity")",
+        R"("f":3,"d":1e300)",
+        R"("d":"2.5","f":1e-7)",
+        R"("d":0.12345678901234567890123)",
+        R"("text":"<\"\u00e9\n>","y":"+/8=")",
+        R"("s":"a","y":"-_8")",
+        R"("e":"ONE","es":[1,"ZERO",7])",
         R"("es":"ONE","as":[{},{"i":1}],"a":{"a":{}})",
         R"("byInt":{"-1":"a","2":"b"},"by_bool":{"true":{"i":1}},"values":{"a":null,"b":[1,"x"]})",
-        R"("one":0,"maybe":"")", R"("other":{},"i":null,"as":null,"a":null,"byInt":null,"boxed":null)",
+        R"("one":0,"maybe":"")",
+        R"("other":{},"i":null,"as":null,"a":null,"byInt":null,"boxed":null)",
         R"("at":"2027-01-10T01:02:03.000000004+01:00","took":"-1.5s","boxed":5,"mask":"a.bigI,i")",
-        R"("v":null)", R"("v":{"a":[true,null,1.5]},"tree":{"k":{}},"list":[[],"x"])",
+        R"("at":"1969-12-31T23:59:59.5Z")",
+        R"("at":"0001-01-01T00:00:00Z")",
+        R"("at":"1970-01-01T00:00:00Z")",
+        R"("at":"9999-12-31T23:59:59.999999Z")",
+        R"("at":"2024-02-29T23:00:00-03:30")",
+        R"("took":"0s")",
+        R"("took":"-0.000001s")",
+        R"("took":"315576000000.123456789s")",
+        R"("took":"07.10s")",
+        R"("v":-9007199254740992)",
+        R"("v":1e300)",
+        R"("v":"NaN")",
+        R"("tree":{"b":0,"a":"","":false,"c":[{}]})",
+        R"("v":null)",
+        R"("v":{"a":[true,null,1.5]},"tree":{"k":{}},"list":[[],"x"])",
         R"("v":[],"tree":{},"list":[])"}) {
     CAPTURE(members);
     CHECK(printed('{' + members + '}').is_object());
@@ -249,11 +294,80 @@ TEST_CASE("protobuf: JSON is read and written as libprotobuf does") {
                                     R"("byInt":[])",
                                     R"("one":1,"other":{})",
                                     R"("at":"yesterday")",
+                                    R"("at":"2027-02-30T00:00:00Z")",
+                                    R"("at":"2027-01-10T24:00:00Z")",
+                                    R"("at":"2027-01-10T01:02:03")",
+                                    R"("took":"1")",
+                                    R"("took":"s")",
+                                    R"("took":"315576000001s")",
+                                    R"("took":1)",
+                                    R"("tree":{"a":1,"a":2})",
+                                    R"("tree":1)",
                                     R"("boxed":"x")",
                                     R"("unknown":1)"}) {
     CAPTURE(members);
     CHECK(printed('{' + members + '}') == "refused");
   }
+}
+
+// A FieldMask makes both directions go through libprotobuf, which is the reference here.
+TEST_CASE("protobuf: the direct conversion of JSON gives what libprotobuf's messages give") {
+  const bool is_proto2 = GENERATE(false, true);
+  const auto schema = proto(fmt::format(R"(syntax = '{1}'; import 'google/protobuf/field_mask.proto';
+      message A {{ {0} sint32 z = 9; {0} int32 i = 1; {0} sfixed32 f = 2; {0} double d = 3; {0} string s = 4; {0} E e = 5;
+        repeated sint64 packed = 6 [packed = true]; repeated float loose = 7 [packed = false]; {0} A a = 8;
+        map<uint64, string> by_number = 10; map<string, A> by_name = 11; oneof o {{ bool one = 12; bytes other = 13; }}
+        repeated E es = 14; {0} google.protobuf.FieldMask last = 100; }}
+      enum E {{ ZERO = 0; MINUS = -1; }})",
+                                        is_proto2 ? "optional" : "", is_proto2 ? "proto2" : "proto3"));
+  const Bytes last = datum(*schema, R"({"last":"a"})");
+  const auto printed = [&](const Bytes& data) {
+    std::string out;
+    return schema->to_json(data, out).ok() ? out : "refused";
+  };
+  const auto without_last = [&](const Bytes& data) {
+    constexpr std::string_view kLast = R"(,"last":"a")";
+    std::string json = printed(data);
+    REQUIRE(json.contains(kLast));
+    return json.erase(json.rfind(kLast), kLast.size());
+  };
+  for (const std::string& members : std::vector<std::string>{
+           R"("z":-2147483648,"i":-1,"f":-2,"d":-0.0,"s":"é","e":"MINUS")",
+           R"("z":0,"i":0,"d":0,"s":"","e":0,"one":false)",
+           R"("loose":[0,1.5],"packed":[0,-1,"300"],"es":[0,"MINUS"],"other":"AP8=")",
+           R"("packed":[],"a":{"a":{"i":0}})",
+           R"("byNumber":{"18446744073709551615":"a","0":"","2":"b"},"by_name":{"é":{},"b":{"z":1},"":{}})",
+           R"("e":7,"es":[7,0])", R"("i":1,"i":0,"a":{"z":1},"a":{"f":1})",
+           R"("a":{"s":")" + std::string(130, 'x') + "\"}"}) {
+    CAPTURE(members);
+    const Bytes data = datum(*schema, '{' + members + '}');
+    CHECK(testing::must(canonical_protobuf(*schema, {}, data)) == data);
+    CHECK(without_last(datum(*schema, '{' + members + R"(,"last":"a"})")) == printed(data));
+    for (size_t at = 0; at < data.size(); ++at) {
+      for (const int change : {0, 1, 2, 8, 0x10, 0x80}) {
+        Bytes changed = data;
+        changed[at] = static_cast<uint8_t>(changed[at] ^ change);
+        const std::string direct = printed(changed);
+        CAPTURE(at, change);
+        REQUIRE((direct != "refused") == schema->validate(changed).ok());
+        if (direct == "refused") continue;
+        changed.insert(changed.end(), last.begin(), last.end());
+        CHECK(without_last(changed) == direct);
+      }
+    }
+  }
+}
+
+TEST_CASE("protobuf: JSON has the defaults of proto2, and needs its required fields") {
+  const auto schema = proto(
+      "syntax = 'proto2'; message A { required int32 n = 1; optional string s = 2 [default = 'x']; optional "
+      "A a = 3; }");
+  std::string json;
+  testing::must(schema->to_json(datum(*schema, R"({"n":0})"), json));
+  CHECK(json == R"({"n":0,"s":"x"})");
+  Bytes data;
+  CHECK(outcome(schema->from_json(R"({"n":1,"a":{}})", data)) == "required fields are missing: a.n");
+  CHECK(outcome(schema->to_json({}, json)) == "required fields are missing: n");
 }
 
 TEST_CASE("protobuf: validation") {

@@ -13,6 +13,7 @@
 #include "platform/serde/framing.h"
 #include "platform/serde/json/codec.h"
 #include "platform/serde/protobuf/exact_times.h"
+#include "platform/serde/protobuf/protobuf.h"
 
 namespace millrace::connect::converters {
 namespace {
@@ -63,6 +64,7 @@ class RegistryConverter final : public Converter {
     TRY_ASSIGN(const serde::Frame frame, serde::Frame::read(*data, tag_header));
     message_.clear();
     TRY_ASSIGN(const ByteView payload, frame.payload(settings_.format, message_));
+    if (message_.size() > 1) TRY(settle_message(topic, frame.tag(), payload));
     const auto is_named = [&](const Reader& reader) {
       return reader.tag == frame.tag() && reader.message == message_ && reader.topic == topic;
     };
@@ -126,6 +128,18 @@ class RegistryConverter final : public Converter {
     Mapping mapping{};
   };
   using WriterKey = std::pair<const Schema*, std::string>;
+
+  Status settle_message(std::string_view topic, const serde::SchemaTag& tag, ByteView payload) {
+    serde::ParsedSchemaPtr parsed;
+    if (const auto known = std::ranges::find(readers_, tag, &Reader::tag); known != readers_.end()) {
+      parsed = known->parsed;
+    } else {
+      TRY_ASSIGN(const Reader reader, make_reader(topic, tag));
+      parsed = reader.parsed;
+    }
+    serde::settle_protobuf_message(*parsed, payload, message_);
+    return {};
+  }
 
   Result<Datum> read_payload(Reader& reader, ByteView payload, Arena& arena) const {
     if (settings_.validate) TRY(reader.parsed->validate(payload));

@@ -53,7 +53,7 @@ void add_editable(const PartText& part, ByteView data, record::OptionalBytes hea
   registry::RecordWriter writer{.schema = part.schema->parsed};
   const serde::Format format = writer.schema->format();
   const Result<serde::Frame> frame = serde::Frame::read(data, header);
-  const Result<ByteView> datum = frame.ok() ? frame->payload(format, writer.message) : frame.error();
+  const Result<ByteView> datum = frame.ok() ? frame->payload(*writer.schema, writer.message) : frame.error();
   if (!datum.ok()) return;
   const Result<registry::EditableJson> editable = registry::editable_json(writer, *datum);
   if (!editable.ok()) return;

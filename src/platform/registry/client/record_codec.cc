@@ -163,7 +163,7 @@ Result<StoredDatum> record_to_json(Client& client, ByteView data, std::optional<
   TRY_ASSIGN(const RegisteredSchema found,
              id != nullptr ? client.by_id(*id) : client.by_guid(std::get<Uuid>(frame.tag())));
   std::vector<int32_t> message;
-  TRY_ASSIGN(const ByteView payload, frame.payload(found.parsed->format(), message));
+  TRY_ASSIGN(const ByteView payload, frame.payload(*found.parsed, message));
   const size_t size_before = out.size();
   const Status written = style == AvroJson::plain && found.parsed->format() == serde::Format::avro
                              ? append_plain_json(*found.parsed, message, payload, out)

@@ -69,12 +69,7 @@ class WireCheck {
 
   Status charge(const pb::Descriptor& type) {
     if (type.options().message_set_wire_format()) return bad_datum("MessageSet is not supported");
-    auto cost = static_cast<size_t>(type.field_count());
-    for (int i = 0; for_json_ && i < type.field_count(); ++i) {
-      const pb::FieldDescriptor& f = *type.field(i);
-      const size_t text = f.cpp_type() == f.CPPTYPE_STRING ? f.default_value_string().size() : 0;
-      cost += 1 + (f.json_name().size() + text) / sizeof(Value);
-    }
+    const size_t cost = for_json_ ? json_form_cost(type) : static_cast<size_t>(type.field_count());
     return budget_.take(cost, 0) ? Status() : ValueBudget::error();
   }
 
@@ -85,7 +80,7 @@ class WireCheck {
           !(known->is_packable() && wire == Wire::WIRETYPE_LENGTH_DELIMITED))
         return bad_datum(std::string("wrong wire type for ") + known->type_name());
       if (for_json_ && (known->is_extension() || wire == Wire::WIRETYPE_START_GROUP))
-        return bad_datum("groups and extensions are not supported in JSON");
+        return no_json_for_groups();
     }
     const pb::Descriptor* nested = known == nullptr ? nullptr : known->message_type();
     switch (wire) {
@@ -124,24 +119,29 @@ Error bad_datum(std::string_view why) {
   return {ErrorCode::invalid_record, std::string(why)};
 }
 
+Error no_json_for_groups() {
+  return bad_datum("groups and extensions are not supported in JSON");
+}
+
+Error oneof_is_set(const pb::FieldDescriptor& field) {
+  return bad_datum("another field of the oneof " + field.containing_oneof()->name() + " is set");
+}
+
 Status parse_datum(ByteView data, pb::Message& message) {
   if (data.size() > INT32_MAX) return bad_datum("the message is too large");
   ByteView rest = data;
   TRY(WireCheck(data.size(), false).message(message.GetDescriptor(), rest));
   if (!message.ParsePartialFromArray(data.data(), static_cast<int>(data.size())))
     return bad_datum("malformed Protobuf data");
-  return check_required_fields(message, data.size());
-}
-
-Status check_required_fields(const pb::Message& message, size_t encoded_bytes) {
   if (message.IsInitialized()) return {};
   // The list of all missing fields can be much larger than the record.
   constexpr size_t kExplainedBytesMax = 4096;
   return bad_datum("required fields are missing" +
-                   (encoded_bytes <= kExplainedBytesMax ? ": " + message.InitializationErrorString() : ""));
+                   (data.size() <= kExplainedBytesMax ? ": " + message.InitializationErrorString() : ""));
 }
 
 std::string serialize_datum(const pb::Message& message) {
+  const pb::LogSilencer silence;  // it would report equal keys of a map
   std::string data;
   {
     pb::io::StringOutputStream sink(&data);
@@ -154,6 +154,16 @@ std::string serialize_datum(const pb::Message& message) {
 
 Status check_json_form(const pb::Descriptor& type, ByteView data, size_t stored_bytes) {
   return WireCheck(stored_bytes, true).message(&type, data);
+}
+
+size_t json_form_cost(const pb::Descriptor& type) {
+  size_t cost = 0;
+  for (int i = 0; i < type.field_count(); ++i) {
+    const pb::FieldDescriptor& f = *type.field(i);
+    const size_t text = f.cpp_type() == f.CPPTYPE_STRING ? f.default_value_string().size() : 0;
+    cost += 2 + (f.json_name().size() + text) / sizeof(Value);
+  }
+  return cost;
 }
 
 }  // namespace millrace::serde::protobuf

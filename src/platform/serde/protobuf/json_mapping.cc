@@ -1,21 +1,18 @@
-// libprotobuf's converter describes the whole type again for each message, and searches its fields one by one. So it
-// only gets the well-known types, such as Timestamp and Any, which have notations of their own.
+// From JSON to an encoded message, without building the message. Equal keys of records need equal bytes, so the result
+// is that of serialize_datum().
 #include "platform/serde/protobuf/json_mapping.h"
 
 #include <fmt/format.h>
-#include <google/protobuf/util/json_util.h>
-#include <google/protobuf/util/type_resolver_util.h>
 
+#include <bit>
 #include <cmath>
-#include <unordered_map>
-#include <unordered_set>
 
+#include "base/binary/varint.h"
 #include "base/strings/text.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json/codec.h"
-#include "platform/serde/json/writer.h"
 #include "platform/serde/protobuf/datum.h"
-#include "platform/serde/protobuf/model.h"
+#include "platform/serde/protobuf/json_well_known.h"
 #include "platform/serde/value_budget.h"
 #include "security/crypto.h"
 
@@ -23,141 +20,6 @@ namespace millrace::serde::protobuf {
 namespace {
 
 using JsonField = pb::FieldDescriptor;
-
-constexpr const char* kTypeHost = "type.googleapis.com";
-
-// Calls one of libprotobuf's JSON converters as convert(resolver, type URL).
-template <class Convert>
-Status run_converter(const pb::Descriptor& type, Convert convert) try {
-  const pb::LogSilencer silence;
-  const std::unique_ptr<pb::util::TypeResolver> resolver(
-      pb::util::NewTypeResolverForDescriptorPool(kTypeHost, type.file()->pool()));
-  const pb::util::Status status = convert(resolver.get(), kTypeHost + ('/' + type.full_name()));
-  if (status.ok()) return {};
-  std::string_view why(status.message().data(), status.message().size());
-  take_prefix(why, ": ");
-  return bad_datum(take_until(why, '\n'));
-} catch (const pb::FatalException& failure) {
-  return bad_datum(failure.message());
-}
-
-bool is_well_known(const pb::Descriptor& type) {
-  return type.well_known_type() != pb::Descriptor::WELLKNOWNTYPE_UNSPECIFIED;
-}
-
-bool is_wrapper(const pb::Descriptor& type) {
-  return is_well_known(type) && type.file()->name() == "google/protobuf/wrappers.proto";
-}
-
-bool is_null_enum(const JsonField& field) {
-  return field.enum_type() != nullptr && field.enum_type()->full_name() == "google.protobuf.NullValue";
-}
-
-/// Whether JSON's null is a value of the field's type. For other fields it means that they are not set.
-bool has_null_value(const JsonField& field) {
-  const pb::Descriptor* type = field.message_type();
-  return type != nullptr ? type->well_known_type() == pb::Descriptor::WELLKNOWNTYPE_VALUE
-                         : is_null_enum(field);
-}
-
-class MessagePrinter {
- public:
-  explicit MessagePrinter(std::string& out) : out_(out), start_(out.size()) {}
-
-  Status print(const pb::Message& message) {
-    const pb::Descriptor& type = *message.GetDescriptor();
-    if (is_wrapper(type)) return item(message, *type.field(0), 0);
-    if (is_well_known(type)) return well_known(message);
-    out_ += '{';
-    for (int i = 0; i < type.field_count(); ++i) {
-      const JsonField& field = *type.field(i);
-      const bool has_default = field.containing_oneof() == nullptr && field.message_type() == nullptr;
-      if (!has_default && !field.is_repeated() && !message.GetReflection()->HasField(message, &field))
-        continue;
-      separate();
-      append_json_string(field.json_name(), out_);
-      out_ += ':';
-      const Status printed = field.is_map()        ? map(message, field)
-                             : field.is_repeated() ? list(message, field)
-                                                   : item(message, field, 0);
-      if (!printed.ok()) return in_field(field.name(), printed.error());
-    }
-    out_ += '}';
-    return {};
-  }
-
- private:
-  void separate() {
-    if (out_.back() != '{' && out_.back() != '[') out_ += ',';
-  }
-
-  Status well_known(const pb::Message& message) {
-    pb::util::JsonPrintOptions options;
-    options.always_print_primitive_fields = true;
-    std::string json;
-    TRY(run_converter(
-        *message.GetDescriptor(), [&](pb::util::TypeResolver* resolver, const std::string& url) {
-          return pb::util::BinaryToJsonString(resolver, url, serialize_datum(message), &json, options);
-        }));
-    if (json.empty()) return bad_datum("the message cannot be represented in JSON");
-    out_ += json;
-    return {};
-  }
-
-  Status list(const pb::Message& message, const JsonField& field) {
-    out_ += '[';
-    for (int i = 0; i < message.GetReflection()->FieldSize(message, &field); ++i) {
-      separate();
-      TRY(item(message, field, i));
-    }
-    out_ += ']';
-    return {};
-  }
-
-  Status map(const pb::Message& message, const JsonField& field) {
-    const pb::Reflection* reflection = message.GetReflection();
-    out_ += '{';
-    for (const pb::Message* entry :
-         pb::DynamicMapSorter::Sort(message, reflection->FieldSize(message, &field), reflection, &field)) {
-      separate();
-      const size_t key = out_.size();
-      TRY(item(*entry, *field.message_type()->map_key(), 0));
-      if (out_[key] != '"') out_.insert(key, 1, '"') += '"';
-      out_ += ':';
-      TRY(item(*entry, *field.message_type()->map_value(), 0));
-    }
-    out_ += '}';
-    return {};
-  }
-
-  Status item(const pb::Message& message, const JsonField& field, int index) {
-    if (out_.size() - start_ > JsonWriter::kTextBytesMax) return ValueBudget::error();
-    const pb::Reflection& reflection = *message.GetReflection();
-    if (field.message_type() != nullptr) {
-      return print(field.is_repeated() ? reflection.GetRepeatedMessage(message, &field, index)
-                                       : reflection.GetMessage(message, &field));
-    }
-    const Value value = is_null_enum(field) ? Value() : scalar_value(message, field, index, arena_);
-    const auto end = std::back_inserter(out_);
-    const JsonField::CppType type = field.cpp_type();
-    if (type == JsonField::CPPTYPE_INT64)
-      fmt::format_to(end, "\"{}\"", value.as_integer());
-    else if (type == JsonField::CPPTYPE_UINT64)
-      fmt::format_to(end, "\"{}\"", static_cast<uint64_t>(value.as_integer()));
-    else if (type == JsonField::CPPTYPE_FLOAT && std::isfinite(value.as_real()))
-      fmt::format_to(end, "{}", static_cast<float>(value.as_real()));
-    else if (type == JsonField::CPPTYPE_DOUBLE && std::isfinite(value.as_real()))
-      fmt::format_to(end, "{}", value.as_real());
-    else
-      return JsonWriter(out_).write(any_, value);
-    return {};
-  }
-
-  std::string& out_;
-  const size_t start_;
-  const Schema any_{.type = Type::any};
-  Arena arena_;
-};
 
 /// The text of a number, which JSON may have with or without quotes. Empty for other values.
 std::string number_text(Value json) {
@@ -177,12 +39,14 @@ std::string number_text(Value json) {
 
 template <std::integral T>
 std::optional<Value> integer_of(Value json) {
+  const auto as_value = [](T number) { return Value::integer(static_cast<int64_t>(number)); };
   if (json.kind() == Kind::integer)
     return std::in_range<T>(json.as_integer()) ? std::optional(json) : std::nullopt;
+  if (json.kind() == Kind::string) return parse_integer<T>(json.as_string()).transform(as_value);
   const bool is_whole =
       json.kind() == Kind::real && std::trunc(json.as_real()) == json.as_real();  // 1.0, 1e3
   return parse_integer<T>(is_whole ? fmt::format("{:.0f}", json.as_real()) : number_text(json))
-      .transform([](T number) { return Value::integer(static_cast<int64_t>(number)); });
+      .transform(as_value);
 }
 
 template <std::floating_point T>
@@ -203,10 +67,10 @@ std::optional<Value> bytes_of(std::string text, Arena& arena) {
   });
 }
 
-/// The value for put_scalar(); nullopt if `json` is none of the field's type.
-std::optional<Value> scalar_of(const JsonField& field, Value json, Arena& arena) {
+/// The value as scalar_value() would return it; nullopt if `json` is none of the field's type.
+std::optional<Value> scalar_of(const FieldLayout& field, Value json, Arena& arena) {
   const bool is_text = json.kind() == Kind::string;
-  switch (field.cpp_type()) {
+  switch (JsonField::TypeToCppType(field.type)) {
     case JsonField::CPPTYPE_BOOL:
       if (is_text && (json.as_string() == "true" || json.as_string() == "false"))
         return Value::boolean(json.as_string() == "true");
@@ -224,134 +88,272 @@ std::optional<Value> scalar_of(const JsonField& field, Value json, Arena& arena)
     case JsonField::CPPTYPE_DOUBLE:
       return real_of<double>(json);
     case JsonField::CPPTYPE_ENUM:
-      if (json.is_null() && is_null_enum(field)) return Value::integer(0);
+      if (json.is_null() && field.takes_null) return Value::integer(0);
       return integer_of<int32_t>(json).or_else([&] { return is_text ? std::optional(json) : std::nullopt; });
     default:
       if (!is_text) return std::nullopt;
-      return field.type() == JsonField::TYPE_STRING ? json : bytes_of(std::string(json.as_string()), arena);
+      return field.type == JsonField::TYPE_STRING ? json : bytes_of(std::string(json.as_string()), arena);
   }
 }
 
-class MessageFiller {
- public:
-  MessageFiller(size_t json_bytes, Arena& arena) : budget_(json_bytes), arena_(arena) {}
+/// The field of google.protobuf.Value for `json`; nullopt for a number that a double would change.
+std::optional<size_t> branch_of_value(Value json) {
+  constexpr std::array kKinds{Kind::null, Kind::real, Kind::string, Kind::boolean, Kind::map, Kind::array};
+  constexpr int64_t kExactMax = int64_t{1} << 53;
+  const bool is_real =
+      json.kind() == Kind::integer && json.as_integer() >= -kExactMax && json.as_integer() <= kExactMax;
+  const auto found = std::ranges::find(kKinds, is_real ? Kind::real : json.kind());
+  return found != kKinds.end() ? std::optional(static_cast<size_t>(found - kKinds.begin())) : std::nullopt;
+}
 
-  Status fill(pb::Message& message, Value json, int depth) {
-    const pb::Descriptor& type = *message.GetDescriptor();
-    if (depth > kMessageDepthMax) return bad_datum("messages are nested too deeply");
-    // A dynamic message takes memory for all its fields.
-    if (!budget_.take(static_cast<size_t>(type.field_count()), 0)) return ValueBudget::error();
-    if (is_wrapper(type)) return item(message, *type.field(0), json, depth);
-    if (is_well_known(type)) return well_known(message, json);
-    if (json.kind() != Kind::map) return expected("an object", json);
-    int next = 0;
-    for (size_t i = 0; i < json.items().size(); i += 2) {
-      const std::string_view name = json[i].as_string();
-      // Members usually come in the order of the fields, which saves the search.
-      const bool in_order = next < type.field_count() && type.field(next)->json_name() == name;
-      const JsonField* field = in_order ? type.field(next) : find(type, name);
-      const Status put = field != nullptr ? member(message, *field, json[i + 1], depth)
-                                          : bad_datum(type.full_name() + " has no such field");
-      if (!put.ok()) return in_field(name, put.error());
-      next = field->index() + 1;
+class WireWriter {
+ public:
+  WireWriter(size_t json_bytes, Arena& arena, Bytes& out) : budget_(json_bytes), arena_(arena), out_(out) {}
+
+  Status message(const MessageLayout& layout, Value json, int depth) {
+    using enum MessageLayout::Notation;
+    TRY(charge(layout, depth));
+    if (layout.notation == object) return members(layout, json, depth);
+    if (layout.notation == wrapper) return item(layout.fields[0], json, depth);
+    if (layout.notation == json_object) return map(layout.fields[0], json, depth + 1);
+    if (layout.notation == json_array && json.kind() == Kind::array)
+      return list(layout.fields[0], json, depth);
+    if (const auto branch = layout.notation == json_value ? branch_of_value(json) : std::nullopt)
+      return item(layout.fields[*branch], json, depth);
+    const std::string_view text = json.kind() == Kind::string ? json.as_string() : "";
+    if (const std::optional<Time> time = layout.notation == timestamp  ? usual_timestamp(text)
+                                         : layout.notation == duration ? usual_duration(text)
+                                                                       : std::nullopt) {
+      TRY(scalar(layout.fields[0], Value::integer(time->seconds)));
+      return scalar(layout.fields[1], Value::integer(time->nanos));
     }
-    return {};
+    is_standard_ = false;
+    return well_known_from_json(*layout.descriptor, json, out_);
+  }
+
+  /// False if the bytes still have to be parsed, checked and serialized. That is left to libprotobuf in the rare cases:
+  /// a field that is given twice or is missing, an unnamed number of a closed enum, and an Any, for example.
+  bool is_standard(size_t bytes) const {
+    // check_json_form() charges the value of a map's entry twice.
+    return is_standard_ && ValueBudget(bytes).take(2 * cost_, 0);
   }
 
  private:
+  struct Member {
+    const FieldLayout* field;
+    const Value* name;  // its value follows
+  };
+
   static Error expected(std::string_view what, Value json) {
     const std::string text = number_text(json);
     return bad_datum(fmt::format("expected {}, found {}", what,
                                  text.empty() ? kind_name(json.kind()) : bounded_text(text)));
   }
 
-  const JsonField* find(const pb::Descriptor& type, std::string_view name) {
-    auto& fields = names_[&type];
-    if (fields.empty()) {
-      for (int i = 0; i < type.field_count(); ++i) {
-        fields[type.field(i)->json_name()] = type.field(i);
-        fields.try_emplace(declared_name(*type.field(i)), type.field(i));
-      }
+  Status charge(const MessageLayout& layout, int depth) {
+    if (depth > kMessageDepthMax) return bad_datum("messages are nested too deeply");
+    if (layout.has_extensions) is_standard_ = false;
+    cost_ += layout.cost;
+    return budget_.take(layout.fields.size(), 0) ? Status() : ValueBudget::error();
+  }
+
+  /// Members usually come in the order of the fields, so `likely` saves the search.
+  static const FieldLayout* find(const MessageLayout& layout, std::string_view name, size_t likely) {
+    const FieldLayout* field = likely < layout.fields.size() ? &layout.fields[likely] : nullptr;
+    if (field != nullptr && (field->json_name == name || field->declared_name == name)) return field;
+    const auto found = layout.by_name.find(name);
+    return found != layout.by_name.end() ? found->second : nullptr;
+  }
+
+  /// Pushes the members that set a field, in the order of the fields' numbers.
+  Status push_members(const MessageLayout& layout, std::span<const Value> items) {
+    const size_t first = stack_.size();
+    const MutableByteView oneofs =
+        arena_.allocate(static_cast<size_t>(layout.descriptor->real_oneof_decl_count()));
+    std::ranges::fill(oneofs, uint8_t{0});
+    size_t required = 0;
+    for (size_t i = 0, next = 0; i < items.size(); i += 2) {
+      const std::string_view name = items[i].as_string();
+      const FieldLayout* field = find(layout, name, next);
+      if (field == nullptr)
+        return in_field(name, bad_datum(layout.descriptor->full_name() + " has no such field"));
+      next = static_cast<size_t>(field - layout.fields.data()) + 1;
+      if (items[i + 1].is_null() && (field->is_repeated || !field->takes_null)) continue;
+      if (field->oneof >= 0 && std::exchange(oneofs[static_cast<size_t>(field->oneof)], uint8_t{1}) != 0)
+        return in_field(name, oneof_is_set(*field->descriptor));
+      if (field->is_required) ++required;
+      stack_.push_back({field, &items[i]});
     }
-    const auto found = fields.find(name);
-    return found != fields.end() ? found->second : nullptr;
-  }
-
-  static Status well_known(pb::Message& message, Value json) {
-    std::string text;
-    std::string binary;
-    TRY(append_json(json, text));
-    TRY(run_converter(*message.GetDescriptor(),
-                      [&](pb::util::TypeResolver* resolver, const std::string& url) {
-                        return pb::util::JsonToBinaryString(resolver, url, text, &binary);
-                      }));
-    return parse_datum(as_bytes(binary), message);
-  }
-
-  Status member(pb::Message& message, const JsonField& field, Value json, int depth) {
-    if (json.is_null() && (field.is_repeated() || !has_null_value(field))) return {};
-    TRY(check_oneof_is_free(message, field));
-    if (field.is_map()) return map(message, field, json, depth);
-    if (!field.is_repeated() || json.kind() != Kind::array) return item(message, field, json, depth);
-    for (const Value each : json.items()) TRY(item(message, field, each, depth));
+    const std::span<Member> pushed(stack_.data() + first, stack_.size() - first);
+    const auto number = [](const Member& member) { return member.field->number; };
+    if (!std::ranges::is_sorted(pushed, {}, number)) std::ranges::stable_sort(pushed, {}, number);
+    if (required < layout.required_fields) is_standard_ = false;
+    if (std::ranges::adjacent_find(pushed, {}, number) != pushed.end()) is_standard_ = false;
     return {};
   }
 
-  Status map(pb::Message& message, const JsonField& field, Value json, int depth) {
+  Status members(const MessageLayout& layout, Value json, int depth) {
     if (json.kind() != Kind::map) return expected("an object", json);
-    std::unordered_set<std::string_view> keys;
+    const size_t first = stack_.size();
+    TRY(push_members(layout, json.items()));
+    for (size_t i = first, end = stack_.size(); i < end; ++i) {
+      const auto [field, name] = stack_[i];
+      const Status put = field->is_map        ? map(*field, name[1], depth + 1)
+                         : field->is_repeated ? list(*field, name[1], depth)
+                                              : item(*field, name[1], depth);
+      if (!put.ok()) return in_field(name->as_string(), put.error());
+    }
+    stack_.resize(first);
+    return {};
+  }
+
+  Status list(const FieldLayout& field, Value json, int depth) {
+    const std::span<const Value> items =
+        json.kind() == Kind::array ? json.items() : std::span<const Value>(&json, 1);
+    if (items.empty()) return {};
+    const size_t start = field.is_packed ? begin_sized(field) : 0;
+    for (const Value each : items) TRY(item(field, each, depth));
+    if (field.is_packed) end_sized(start);
+    return {};
+  }
+
+  Status map(const FieldLayout& field, Value json, int depth) {
+    if (json.kind() != Kind::map) return expected("an object", json);
+    const FieldLayout& key = field.message->fields[0];
+    std::vector<std::pair<Value, const Value*>> entries;
+    entries.reserve(json.items().size() / 2);
     for (size_t i = 0; i < json.items().size(); i += 2) {
-      if (!keys.insert(json[i].as_string()).second)
-        return bad_datum(fmt::format("the key {} is repeated", bounded_text(json[i].as_string())));
-      pb::Message& entry = *message.GetReflection()->AddMessage(&message, &field);
-      TRY(item(entry, *field.message_type()->map_key(), json[i], depth + 1));
-      TRY(item(entry, *field.message_type()->map_value(), json[i + 1], depth + 1));
+      const std::optional<Value> typed = scalar_of(key, json[i], arena_);
+      if (!typed) return expected(key.descriptor->type_name(), json[i]);
+      entries.emplace_back(*typed, &json.items()[i]);
+    }
+    std::ranges::sort(entries,
+                      [&](const auto& a, const auto& b) { return is_lower_key(key, a.first, b.first); });
+    for (size_t i = 0; i < entries.size(); ++i) {
+      const auto [typed, name] = entries[i];
+      if (i > 0 && typed == entries[i - 1].first)
+        return bad_datum(fmt::format("the key {} is repeated", bounded_text(name->as_string())));
+      TRY(charge(*field.message, depth));
+      const size_t start = begin_sized(field);
+      TRY(scalar(key, typed));
+      TRY(item(field.message->fields[1], name[1], depth));
+      end_sized(start);
     }
     return {};
   }
 
-  Status item(pb::Message& message, const JsonField& field, Value json, int depth) {
-    if (field.message_type() != nullptr) {
-      const pb::Reflection& reflection = *message.GetReflection();
-      return fill(field.is_repeated() ? *reflection.AddMessage(&message, &field)
-                                      : *reflection.MutableMessage(&message, &field),
-                  json, depth + 1);
+  Status item(const FieldLayout& field, Value json, int depth) {
+    if (field.message == nullptr) {
+      const std::optional<Value> value = scalar_of(field, json, arena_);
+      return value ? scalar(field, *value) : expected(field.descriptor->type_name(), json);
     }
-    const std::optional<Value> value = scalar_of(field, json, arena_);
-    return value ? put_scalar(message, field, *value) : expected(field.type_name(), json);
+    if (field.wire == WireType::group) return no_json_for_groups();
+    const size_t start = begin_sized(field);
+    TRY(message(*field.message, json, depth + 1));
+    end_sized(start);
+    return {};
+  }
+
+  Status scalar(const FieldLayout& field, Value value) {
+    uint64_t bits = 0;
+    if (field.type == JsonField::TYPE_ENUM) {
+      TRY_ASSIGN(bits, enum_bits(field, value));
+    } else {
+      bits = bits_of(field, value);
+    }
+    // A default may have to replace an earlier value of its field.
+    if (bits == 0 && field.omits_default && is_standard_) return {};
+    if (!field.is_packed) tag(field, field.wire);
+    if (field.wire == WireType::varint || field.wire == WireType::sized) {
+      varint(bits);
+    } else {
+      static_assert(std::endian::native == std::endian::little);
+      const auto bytes = std::bit_cast<std::array<uint8_t, sizeof(bits)>>(bits);
+      out_.insert(out_.end(), bytes.begin(), bytes.begin() + (field.wire == WireType::fixed32 ? 4 : 8));
+    }
+    if (field.wire == WireType::sized)
+      out_.insert(out_.end(), value.as_bytes().begin(), value.as_bytes().end());
+    return {};
+  }
+
+  /// For a string or bytes, the size.
+  static uint64_t bits_of(const FieldLayout& field, Value value) {
+    switch (field.type) {
+      case JsonField::TYPE_STRING:
+      case JsonField::TYPE_BYTES:
+        return value.as_bytes().size();
+      case JsonField::TYPE_BOOL:
+        return value.as_boolean() ? 1 : 0;
+      case JsonField::TYPE_FLOAT:
+        return std::bit_cast<uint32_t>(static_cast<float>(value.as_real()));
+      case JsonField::TYPE_DOUBLE:
+        return std::bit_cast<uint64_t>(value.as_real());
+      case JsonField::TYPE_SINT32:
+      case JsonField::TYPE_SINT64:
+        return zigzag(value.as_integer());
+      default:
+        return static_cast<uint64_t>(value.as_integer());
+    }
+  }
+
+  Result<uint64_t> enum_bits(const FieldLayout& field, Value value) {
+    const pb::EnumDescriptor& type = *field.descriptor->enum_type();
+    if (value.kind() == Kind::integer) {
+      if (field.is_closed_enum && type.FindValueByNumber(static_cast<int>(value.as_integer())) == nullptr)
+        is_standard_ = false;
+      return static_cast<uint64_t>(value.as_integer());
+    }
+    const std::string name(value.as_string());
+    const pb::EnumValueDescriptor* symbol = type.FindValueByName(name);
+    if (symbol == nullptr) return bad_datum("unknown enum symbol " + name);
+    return static_cast<uint64_t>(int64_t{symbol->number()});
+  }
+
+  void varint(uint64_t number) {
+    for (; number >= 0x80; number >>= 7) out_.push_back(static_cast<uint8_t>(number | 0x80));
+    out_.push_back(static_cast<uint8_t>(number));
+  }
+  void tag(const FieldLayout& field, WireType wire) {
+    varint(field.number << 3 | static_cast<uint32_t>(wire));
+  }
+
+  /// Leaves one byte for the size, and returns the position of the content.
+  size_t begin_sized(const FieldLayout& field) {
+    tag(field, WireType::sized);
+    out_.push_back(0);
+    return out_.size();
+  }
+  void end_sized(size_t start) {
+    uint8_t size[kMaxVarint64] = {};
+    const size_t count = encode_varint(out_.size() - start, size);
+    out_[start - 1] = size[0];
+    if (count > 1) out_.insert(out_.begin() + static_cast<ptrdiff_t>(start), size + 1, size + count);
   }
 
   ValueBudget budget_;
   Arena& arena_;
-  /// By a field's name and by its name in JSON.
-  std::map<const pb::Descriptor*, std::unordered_map<std::string_view, const JsonField*>> names_;
+  Bytes& out_;
+  fmt::basic_memory_buffer<Member, 256> stack_;  // the members of the unfinished messages
+  size_t cost_ = 0;
+  bool is_standard_ = true;
 };
-
-Status check_has_json_mapping(const File& file) {
-  if (!file.redefines_well_known_types()) return {};
-  return bad_datum("JSON is not supported for a schema that defines types in google.protobuf");
-}
 
 }  // namespace
 
-Status datum_to_json(const File& file, const pb::Descriptor& type, ByteView data, std::string& out) {
-  TRY(check_has_json_mapping(file));
-  const std::unique_ptr<pb::Message> message = file.new_message(type);
-  TRY(parse_datum(data, *message));
-  // Not `data`: the parts of a message can be spread over it.
-  TRY(check_json_form(type, as_bytes(serialize_datum(*message)), data.size()));
-  return MessagePrinter(out).print(*message);
-}
-
-Status datum_from_json(const File& file, const pb::Descriptor& type, std::string_view json, Bytes& out) {
-  TRY(check_has_json_mapping(file));
+Status datum_from_json(const File& file, const MessageLayout& layout, std::string_view json, Bytes& out) {
   Arena arena;
   TRY_ASSIGN(const Value untyped, schemaless_json_decoder()->decode(as_bytes(json), arena));
-  const std::unique_ptr<pb::Message> message = file.new_message(type);
-  TRY(MessageFiller(json.size(), arena).fill(*message, untyped, 1));
+  const size_t start = out.size();
+  if (out.capacity() < json.size()) out.reserve(start + json.size());
+  WireWriter writer(json.size(), arena, out);
+  TRY(writer.message(layout, untyped, 1));
+  if (writer.is_standard(out.size() - start)) return {};
+
+  const std::unique_ptr<pb::Message> message = file.new_message(*layout.descriptor);
+  TRY(parse_datum(ByteView(out).subspan(start), *message));
   const std::string data = serialize_datum(*message);
-  TRY(check_required_fields(*message, data.size()));
-  TRY(check_json_form(type, as_bytes(data), data.size()));
+  TRY(check_json_form(*layout.descriptor, as_bytes(data), data.size()));
+  out.resize(start);
   out.insert(out.end(), data.begin(), data.end());
   return {};
 }

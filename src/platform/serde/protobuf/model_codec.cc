@@ -318,7 +318,7 @@ Status put_scalar(pb::Message& message, const Fd& field, Value value) {
 Status check_oneof_is_free(const pb::Message& message, const Fd& field) {
   const pb::OneofDescriptor* oneof = field.real_containing_oneof();
   if (oneof == nullptr || !message.GetReflection()->HasOneof(message, oneof)) return {};
-  return bad_datum("another field of the oneof " + oneof->name() + " is set");
+  return oneof_is_set(field);
 }
 
 std::unique_ptr<Decoder> make_decoder(const Schema& schema, std::unique_ptr<pb::Message> prototype,

@@ -21,7 +21,8 @@ void restore_field_names(pb::DescriptorProto& type) {
 
 class ProtobufSchema final : public ParsedSchema {
  public:
-  explicit ProtobufSchema(std::unique_ptr<File> file) : file_(std::move(file)), model_(*file_) {}
+  explicit ProtobufSchema(std::unique_ptr<File> file)
+      : file_(std::move(file)), model_(*file_), layouts_(*file_) {}
 
   static const File& file_of(const ParsedSchema& schema) {
     ASSERT(schema.format() == Format::protobuf);
@@ -92,12 +93,12 @@ class ProtobufSchema final : public ParsedSchema {
     return parse_datum(data, *file_->new_message(*type));
   }
   Status to_json(ByteView data, std::string& out, MessagePath message) const override {
-    TRY_ASSIGN(const pb::Descriptor* type, file_->message(message));
-    return datum_to_json(*file_, *type, data, out);
+    TRY_ASSIGN(const MessageLayout* layout, layout_of(message));
+    return datum_to_json(*file_, *layout, data, out);
   }
   Status from_json(std::string_view json, Bytes& out, MessagePath message) const override {
-    TRY_ASSIGN(const pb::Descriptor* type, file_->message(message));
-    return datum_from_json(*file_, *type, json, out);
+    TRY_ASSIGN(const MessageLayout* layout, layout_of(message));
+    return datum_from_json(*file_, *layout, json, out);
   }
 
  private:
@@ -106,10 +107,52 @@ class ProtobufSchema final : public ParsedSchema {
     return *model_.of(type);
   }
 
+  Result<const MessageLayout*> layout_of(MessagePath message) const {
+    TRY_ASSIGN(const pb::Descriptor* type, file_->message(message));
+    const std::lock_guard lock(mutex_);
+    return layouts_.of(*type);
+  }
+
   const std::unique_ptr<File> file_;
   mutable std::mutex mutex_;
   mutable Model model_;
+  mutable JsonLayouts layouts_;
 };
+
+std::vector<int32_t> path_of_message(const pb::Descriptor* type) {
+  std::vector<int32_t> path;
+  for (; type != nullptr; type = type->containing_type()) path.push_back(type->index());
+  return {path.rbegin(), path.rend()};
+}
+
+/// The messages that `path` can mean. protoc also counts a hidden entry for each map, in the place of the map's field,
+/// and the stored text does not keep that place. Empty if there are too many to try.
+std::vector<const pb::Descriptor*> possible_messages(const pb::FileDescriptor& file, MessagePath path) {
+  constexpr size_t kPossibleMax = 16;
+  if (path[0] < 0 || path[0] >= file.message_type_count()) return {};
+  std::vector<const pb::Descriptor*> possible{file.message_type(path[0])};
+  for (const int32_t index : path.subspan(1)) {
+    for (const pb::Descriptor* outer : std::exchange(possible, {})) {
+      int declared = outer->nested_type_count();
+      while (declared > 0 && outer->nested_type(declared - 1)->options().map_entry()) --declared;
+      const int hidden = outer->nested_type_count() - declared;
+      for (int i = std::max(index, hidden) - hidden; i <= index && i < declared; ++i) {
+        if (!outer->nested_type(i)->options().map_entry()) possible.push_back(outer->nested_type(i));
+      }
+    }
+    if (possible.size() > kPossibleMax) return {};
+  }
+  return possible;
+}
+
+/// Whether `data` is valid and has no unknown fields.
+bool fits_message(const File& file, const pb::Descriptor& type, ByteView data) {
+  const std::unique_ptr<pb::Message> message = file.new_message(type);
+  if (!parse_datum(data, *message).ok()) return false;
+  const size_t bytes = message->ByteSizeLong();
+  message->DiscardUnknownFields();
+  return message->ByteSizeLong() == bytes;
+}
 
 }  // namespace
 }  // namespace protobuf
@@ -150,9 +193,21 @@ Result<std::vector<int32_t>> protobuf_message_path(const ParsedSchema& schema, c
   const auto* type = file.pool()->FindMessageTypeByName(full_name);
   if (type == nullptr || type->file() != &file)
     return Error(ErrorCode::invalid_argument, "the schema has no message " + full_name);
-  std::vector<int32_t> path;
-  for (; type != nullptr; type = type->containing_type()) path.push_back(type->index());
-  return std::vector<int32_t>(path.rbegin(), path.rend());
+  return protobuf::path_of_message(type);
+}
+
+bool settle_protobuf_message(const ParsedSchema& schema, ByteView data, std::vector<int32_t>& path) {
+  if (path.size() < 2 || schema.format() != Format::protobuf) return false;
+  const protobuf::File& file = protobuf::ProtobufSchema::file_of(schema);
+  auto possible = protobuf::possible_messages(file.file_of_messages(), path);
+  const auto found = file.message(path);
+  const auto* named = found.ok() ? *found : nullptr;
+  const bool is_named_possible = std::erase(possible, named) > 0;
+  if (possible.empty()) return false;
+  if (is_named_possible && protobuf::fits_message(file, *named, data)) return true;
+  std::erase_if(possible, [&](const auto* type) { return !protobuf::fits_message(file, *type, data); });
+  if (possible.size() == 1) path = protobuf::path_of_message(possible[0]);
+  return true;
 }
 
 }  // namespace millrace::serde

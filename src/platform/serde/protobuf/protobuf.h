@@ -17,4 +17,9 @@ Result<Bytes> canonical_protobuf(const ParsedSchema& schema, MessagePath path, B
 /// The message indexes of a message of the file. Error: INVALID_ARGUMENT, also for a schema of another format.
 Result<std::vector<int32_t>> protobuf_message_path(const ParsedSchema& schema, const std::string& full_name);
 
+/// Clients count the messages that are nested beside a map in two ways (docs/reference/protobuf.md). If `data` does not
+/// fit the message at `path`, but exactly one other that `path` can mean, `path` becomes that of the other.
+/// Returns whether the outcome depends on `data`. The schema can have any format.
+bool settle_protobuf_message(const ParsedSchema& schema, ByteView data, std::vector<int32_t>& path);
+
 }  // namespace millrace::serde

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/strings/text.h"
+#include "platform/serde/protobuf/protobuf.h"
 #include "platform/sql/formats/foreign_schema.h"
 #include "platform/sql/formats/row_codec.h"
 
@@ -77,11 +78,12 @@ class SchemaRowCodec final : public RowCodec {
       TRY_ASSIGN(data, frame.payload(*format, message_));
     }
     if (!needs_schema_) return json_->decode(data, arena);
+    TRY_ASSIGN(const bool is_ambiguous, settle_message(tag, data));
     for (Reader& reader : readers_) {
       if (reader.replaced || reader.tag != tag || reader.message != message_) continue;
       reader.replaced = meaning_of(tag, *reader.schema, reader.check_at_ms) == Meaning::changed;
       if (reader.replaced) continue;
-      if (headers.empty() && tagged_) {
+      if (headers.empty() && tagged_ && !is_ambiguous) {
         last_ = &reader;
         last_tag_.assign(whole.data(), data.data());
       }
@@ -92,6 +94,17 @@ class SchemaRowCodec final : public RowCodec {
     // Values can refer to their schema, and this one is not kept.
     TRY_ASSIGN(const Value value, read(reader, data, arena));
     return arena.clone(value);
+  }
+
+  /// Returns whether records with this tag and these indexes can be different messages.
+  Result<bool> settle_message(const serde::SchemaTag& tag, ByteView data) {
+    if (message_.size() < 2) return false;
+    for (const Reader& reader : readers_) {
+      if (!reader.replaced && reader.tag == tag)
+        return serde::settle_protobuf_message(*reader.schema, data, message_);
+    }
+    TRY_ASSIGN(const serde::ParsedSchemaPtr schema, schema_of(tag));
+    return serde::settle_protobuf_message(*schema, data, message_);
   }
 
   enum class Meaning : uint8_t { same, changed, gone };
@@ -159,25 +172,32 @@ class SchemaRowCodec final : public RowCodec {
     return KnownSchema{.parsed = parsed};
   }
 
+  static Error wrong_schema(const serde::SchemaTag& tag, std::string_view reason) {
+    return {ErrorCode::invalid_record, fmt::format("schema {}: {}", serde::tag_text(tag), reason)};
+  }
+
   /// A record that names a wrong schema is skipped, but no record is skipped because the registry is down.
-  Result<Reader> make_reader(const serde::SchemaTag& tag) const {
-    const auto refuse = [&](std::string_view reason) {
-      return Error(ErrorCode::invalid_record, fmt::format("schema {}: {}", serde::tag_text(tag), reason));
-    };
+  Result<serde::ParsedSchemaPtr> schema_of(const serde::SchemaTag& tag) const {
     const Result<KnownSchema> known = encoding_.registry_format() ? registered(tag) : own_schema();
     if (known.code() == ErrorCode::not_found || known.code() == ErrorCode::invalid_argument)
-      return refuse(known.error().message);
+      return wrong_schema(tag, known.error().message);
     if (!known) return known.error();
-    const serde::ParsedSchema& schema = *known->parsed;
-    if (schema.format() != encoding_.registry_format().value_or(schema.format()))
-      return refuse(fmt::format("its type is {}", serde::format_name(schema.format())));
+    const serde::Format format = known->parsed->format();
+    if (format != encoding_.registry_format().value_or(format))
+      return wrong_schema(tag, fmt::format("its type is {}", serde::format_name(format)));
+    return known->parsed;
+  }
+
+  Result<Reader> make_reader(const serde::SchemaTag& tag) const {
+    TRY_ASSIGN(const serde::ParsedSchemaPtr parsed, schema_of(tag));
+    const serde::ParsedSchema& schema = *parsed;
     const Result<const serde::Schema*> model = schema.model(message_);
-    if (!model) return refuse(model.error().message);
+    if (!model) return wrong_schema(tag, model.error().message);
     SchemaMapping mapping(encoding_.type(), **model);
     auto decoder = schema.decoder(mapping.projection(wanted_), message_);
-    if (!decoder) return refuse(decoder.error().message);
+    if (!decoder) return wrong_schema(tag, decoder.error().message);
     const bool is_plain_json = json_ && !mapping.reshapes();
-    return Reader{tag, message_, known->parsed, std::move(mapping), std::move(*decoder), is_plain_json};
+    return Reader{tag, message_, parsed, std::move(mapping), std::move(*decoder), is_plain_json};
   }
 
   [[gnu::noinline]] Status make_writer() {
