@@ -1,9 +1,7 @@
 #include "cli/sql/rows.h"
 
-#include <nlohmann/json.hpp>
-
 #include "base/strings/text.h"
-#include "platform/serde/json/document.h"
+#include "platform/serde/json/exact_text.h"
 #include "platform/serde/json/tokens.h"
 
 namespace millrace::cli {
@@ -27,10 +25,8 @@ std::vector<std::string_view> raw_items(std::string_view json) {
 
 /// Without quotes: [a, b] and {K=v}.
 std::string plain_text(std::string_view json, int depth = 0) {
-  if (json.starts_with('"')) {
-    const Result<serde::Json> text = serde::parse_json(json);
-    if (text.ok()) return text->get<std::string>();
-  }
+  if (std::string text; json.size() > 1 && json.starts_with('"') && serde::append_unquoted_json(json, text))
+    return text;
   const bool object = json.starts_with('{');
   if ((!object && !json.starts_with('[')) || depth == kCellDepthMax) return std::string(json);
   const std::vector<std::string_view> items = raw_items(json);
