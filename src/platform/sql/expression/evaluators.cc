@@ -69,6 +69,30 @@ bool matches_like(std::string_view text, std::string_view pattern, std::string_v
   return false;
 }
 
+/// The items of IN, sorted for a binary search. Empty unless they are all scalar constants.
+struct SortedConstants {
+  static constexpr size_t kOperandsMin = 8;  // fewer are compared one by one
+
+  bool is_built = false;
+  std::vector<Value> items;
+
+  void build(std::span<const ExpressionNode> list) {
+    is_built = true;
+    if (!std::ranges::all_of(list,
+                             [](const auto& item) { return item.is_constant && !item.type.is_nested(); }))
+      return;
+    for (const ExpressionNode& item : list) items.push_back(item.constant);
+    sort_values(items);
+  }
+
+  Value has(Value value) const {
+    if (value.is_null()) return value;
+    const bool found =
+        std::ranges::binary_search(items, value, [](Value a, Value b) { return compare_values(a, b) < 0; });
+    return !found && items.front().is_null() ? Value() : Value::boolean(found);
+  }
+};
+
 }  // namespace
 
 Value variable(ExpressionNode& node, RowContext& context) {
@@ -186,6 +210,11 @@ Value between(ExpressionNode& node, RowContext& context) {
 
 Value in_list(ExpressionNode& node, RowContext& context) {
   const Value value = operand(node, 0, context);
+  if (node.operands.size() >= SortedConstants::kOperandsMin) {
+    auto& sorted = node.cache.get<SortedConstants>();
+    if (!sorted.is_built) sorted.build(std::span(node.operands).subspan(1));
+    if (!sorted.items.empty()) return context.charge_for(value) ? sorted.has(value) : Value();
+  }
   bool unknown = false;
   for (size_t i = 1; i < node.operands.size(); ++i) {
     const size_t found = outcome(value, operand(node, i, context), context);
