@@ -148,6 +148,23 @@ TEST_CASE("avro: JSON, projections and damaged data") {
   CHECK(refusal(schema->from_json(R"({"c":[]})", data)).ends_with(R"(as in {"array": ...})"));
 }
 
+TEST_CASE("avro: the members of a wide record can come in any order") {
+  std::string fields, in_order, reversed;
+  for (int i = 0; i < 3'000; ++i) {
+    fields += fmt::format(R"(,{{"name":"f{}","type":"int","default":-1}})", i);
+    if (i % 7 == 0) continue;
+    in_order += fmt::format(R"(,"f{0}":{0})", i);
+    reversed.insert(0, fmt::format(R"(,"f{0}":{0})", i));
+  }
+  const auto schema = avro_schema(avro_record(fields.substr(1)));
+  Bytes expected, found;
+  must(schema->from_json('{' + in_order.substr(1) + '}', expected));
+  must(schema->from_json('{' + reversed.substr(1) + '}', found));
+  CHECK(found == expected);
+  CHECK(refusal(schema->from_json('{' + reversed.substr(1) + R"(,"g":1})", found)) ==
+        "field g: R has no such field");
+}
+
 TEST_CASE("avro: a record of the schema bytes has no length") {
   const auto schema = avro_schema(R"("bytes")");
   Bytes data;

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <bit>
+
 #include "base/strings/text.h"
 #include "base/strings/utf8.h"
 #include "platform/serde/avro/binary.h"
@@ -41,6 +43,48 @@ class AvroJsonWriter final : public JsonWriter {
   }
 
   Arena scratch_;
+};
+
+/// Finds the fields of one record by name. A search in the schema is linear, so after a few it builds a hash table.
+class FieldFinder {
+ public:
+  FieldFinder(const Schema& record, Arena& arena) : record_(record), arena_(arena) {}
+
+  std::optional<size_t> find(std::string_view name) {
+    const auto& fields = record_.fields;
+    // Members usually come in the schema's order, which saves the search.
+    if (next_ < fields.size() && fields[next_].name == name) return next_++;
+    if (fields.size() > kSearchesMax && ++searches_ == kSearchesMax) {
+      slots_ = arena_.values(std::bit_ceil(2 * fields.size()));
+      for (size_t i = fields.size(); i-- > 0;) slot(fields[i].name) = Value::integer(static_cast<int64_t>(i));
+    }
+    std::optional<size_t> index;
+    if (slots_.empty()) {
+      index = record_.find(name);
+    } else if (const Value found = slot(name); !found.is_null()) {
+      index = static_cast<size_t>(found.as_integer());
+    }
+    if (index) next_ = *index + 1;
+    return index;
+  }
+
+ private:
+  static constexpr size_t kSearchesMax = 16;
+
+  /// The one with the index of this field, or an empty one.
+  Value& slot(std::string_view name) {
+    for (size_t at = std::hash<std::string_view>()(name);; ++at) {
+      Value& index = slots_[at & (slots_.size() - 1)];
+      if (index.is_null() || record_.fields[static_cast<size_t>(index.as_integer())].name == name)
+        return index;
+    }
+  }
+
+  const Schema& record_;
+  Arena& arena_;
+  std::span<Value> slots_;
+  size_t next_ = 0;
+  size_t searches_ = 0;
 };
 
 class AvroJsonReader {
@@ -132,14 +176,13 @@ class AvroJsonReader {
     const auto values = arena_.values(fields.size());
     const auto seen = arena_.allocate(fields.size());
     std::fill(seen.begin(), seen.end(), uint8_t{0});
+    FieldFinder finder(schema, arena_);
     for (size_t i = 0; 2 * i < members.size(); ++i) {
       const std::string_view name = members[2 * i].as_string();
-      // Members usually come in the schema's order, which saves the search.
-      const bool in_order = i < fields.size() && fields[i].name == name;
-      if (!in_order && !budget_.take(1 + search_cost(schema), depth)) return ValueBudget::error();
-      const auto index = in_order ? i : schema.find(name);
+      const auto index = finder.find(name);
       if (!index && !is_default_)
         return in_field(name, {ErrorCode::invalid_record, schema.name + " has no such field"});
+      if (!index && !budget_.take(1, depth)) return ValueBudget::error();
       if (!index) continue;
       const auto value = read(*fields[*index].schema, members[2 * i + 1], depth);
       if (!value) return in_field(name, value.error());
