@@ -43,6 +43,17 @@ TEST_CASE("plain json: its text is cut into pieces without a parser") {
   }
 }
 
+TEST_CASE("plain json: a string ends at its first quote without an escape") {
+  for (const std::string middle : {"", R"(\")", R"(\\)", "#]![\xa2\xdc"}) {
+    for (size_t before = 0; before < 20; ++before) {
+      const std::string quoted = '"' + std::string(before, 'x') + middle + '"';
+      for (const char* after : {"", R"(,"and the next")"})
+        CHECK(json_string_size(quoted + after) == quoted.size());
+      CHECK(json_string_size(quoted.substr(0, quoted.size() - 1)) == quoted.size() - 1);
+    }
+  }
+}
+
 TEST_CASE("plain json: a number of any length becomes the nearest double") {
   SchemaPool pool;
   const Schema& row = *pool.record("Row", {{"v", pool.primitive(Type::float64)}});

@@ -6,6 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/binary/short_bytes.h"
 #include "base/strings/json_string.h"
 #include "base/strings/similar_names.h"
 #include "base/strings/text.h"
@@ -46,13 +47,22 @@ Error not_a_record(const std::string& why) {
   return Error(ErrorCode::invalid_argument, why);
 }
 
+/// `json` is valid, or empty.
+std::optional<std::string> string_of(std::string_view json) {
+  if (!json.starts_with('"')) return std::nullopt;
+  std::string content;
+  content.reserve(json.size() - 2);
+  serde::append_unquoted_json(json, content);
+  return content;
+}
+
 /// A missing field is null.
 Result<std::optional<Bytes>> get_bytes(const JsonLine& object, std::string_view field) {
   const std::string_view found = object.json(field);
   const std::string_view encoding = object.json(field, "_encoding");
   if (encoding == R"("json")") return std::optional(to_bytes(found.empty() ? "null" : found));
   if (found.empty() || found == "null") return std::optional<Bytes>();
-  const std::optional<std::string> text = object.string(field);
+  const std::optional<std::string> text = string_of(found);
   if (encoding.empty()) return std::optional(to_bytes(text ? std::string_view(*text) : found));
   if (encoding != R"("base64")")
     return not_a_record(fmt::format("{}_encoding must be base64, json, schema, plain or tagged", field));
@@ -74,8 +84,12 @@ Result<int64_t> get_number(const JsonLine& object, std::string_view field, int64
 Status check_record_fields(const JsonLine& object, const char* what, const std::vector<std::string>& known) {
   if (object.json("value").empty())
     return not_a_record(std::string(what) + " must be a JSON object with the field \"value\"");
+  auto next = known.begin();
   for (const JsonLine::Member& member : object.members()) {
-    if (std::ranges::contains(known, member.name)) continue;
+    // Members usually come in the order of `known`.
+    next = std::find(next, known.end(), member.name);
+    if (next == known.end()) next = std::ranges::find(known, member.name);
+    if (next != known.end()) continue;
     const std::string name(member.name);
     return not_a_record(what + (" has no field " + name) + did_you_mean(similar_names(name, known)));
   }
@@ -84,7 +98,7 @@ Status check_record_fields(const JsonLine& object, const char* what, const std::
 
 Status get_headers(std::string_view json, client::ProducerRecord& record) {
   static const std::vector<std::string> kOfHeader = {"key", "key_encoding", "value", "value_encoding"};
-  if (json.empty() || json == "null") return {};
+  if (json.empty() || json == "[]" || json == "null") return {};
   if (!json.starts_with('[')) return not_a_record("headers must be an array");
   serde::JsonChildren items(json);
   JsonLine header;
@@ -144,20 +158,16 @@ Status JsonLine::parse(std::string_view text) {
 
 std::string_view JsonLine::json(std::string_view name, std::string_view suffix) const {
   for (const Member& member : members_) {
-    if (member.name.size() == name.size() + suffix.size() && member.name.starts_with(name) &&
-        member.name.ends_with(suffix))
+    if (member.name.size() == name.size() + suffix.size() &&
+        equal_short(member.name.data(), name.data(), name.size()) &&
+        (suffix.empty() || member.name.ends_with(suffix)))
       return member.json;
   }
   return {};
 }
 
 std::optional<std::string> JsonLine::string(std::string_view name, std::string_view suffix) const {
-  const std::string_view quoted = json(name, suffix);
-  if (!quoted.starts_with('"')) return std::nullopt;
-  std::string content;
-  content.reserve(quoted.size() - 2);
-  serde::append_unquoted_json(quoted, content);
-  return content;
+  return string_of(json(name, suffix));
 }
 
 Result<client::ProducerRecord> JsonLineReader::read(const Json& object) {

@@ -63,19 +63,39 @@ class ExactCopy {
 
   bool value(size_t depth_left) {
     if (values_left_-- == 0) return false;
-    if (take('"')) return !string().empty();
-    if (take('{')) return depth_left > 0 && object(depth_left - 1);
-    if (take('[')) return depth_left > 0 && array(depth_left - 1);
-    for (const std::string_view word : {"null", "true", "false"}) {
-      if (!rest().starts_with(word)) continue;
-      at_ += word.size();
-      return true;
+    skip_blanks();
+    if (at_ == end_) return false;
+    switch (*at_++) {
+      case '"':
+        return !string().empty();
+      case '{':
+        return depth_left > 0 && object(depth_left - 1);
+      case '[':
+        return depth_left > 0 && array(depth_left - 1);
+      case 'n':
+        return take_rest("ull");
+      case 't':
+        return take_rest("rue");
+      case 'f':
+        return take_rest("alse");
+      default:
+        --at_;
+        return number();
     }
-    const std::string_view number(at_, json_number_size(rest()));
-    at_ += number.size();
+  }
+
+  bool take_rest(std::string_view letters) {
+    if (!rest().starts_with(letters)) return false;
+    at_ += letters.size();
+    return true;
+  }
+
+  bool number() {
+    const std::string_view text(at_, json_number_size(rest()));
+    at_ += text.size();
     // The parser turns -0 into 0, and refuses what is too large for a double.
-    const bool is_small = number.size() < 300 && std::ranges::none_of(number, [](char c) { return c > '9'; });
-    return !number.empty() && number != "-0" && (is_small || parse_real(number));
+    const bool is_small = text.size() < 300 && std::ranges::none_of(text, [](char c) { return c > '9'; });
+    return !text.empty() && text != "-0" && (is_small || parse_real(text));
   }
 
   bool array(size_t depth_left) {

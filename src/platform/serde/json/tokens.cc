@@ -1,5 +1,8 @@
 #include "platform/serde/json/tokens.h"
 
+#include <bit>
+
+#include "base/binary/short_bytes.h"
 #include "base/strings/text.h"
 #include "platform/serde/json/codec.h"
 
@@ -26,6 +29,18 @@ size_t json_number_size(std::string_view text) {
 
 size_t json_string_size(std::string_view text) {
   size_t last = 1;
+  // Eight bytes at a time. A subtraction that goes below 0 sets the highest bit of its byte.
+  while (last + sizeof(uint64_t) <= text.size()) {
+    static_assert(std::endian::native == std::endian::little);
+    constexpr uint64_t kOnes = 0x0101010101010101;
+    const auto word = load_native<uint64_t>(text.data() + last);
+    const uint64_t special =
+        (((word ^ kOnes * '"') - kOnes) | ((word ^ kOnes * '\\') - kOnes)) & ~word & kOnes * 0x80;
+    last += static_cast<size_t>(std::countr_zero(special)) / 8;
+    if (special == 0) continue;
+    if (text[last] == '"') return last + 1;
+    last += 2;
+  }
   while (last < text.size() && text[last] != '"') last += text[last] == '\\' ? 2U : 1U;
   return std::min(last + 1, text.size());
 }
@@ -69,7 +84,7 @@ JsonChildren::JsonChildren(std::string_view json) : rest_(trim(json)), is_object
   if (!take_prefix(rest_, is_object_ ? "{" : "[")) rest_ = {};
 }
 
-bool JsonChildren::next(std::string_view& name, std::string_view& text) {
+[[gnu::flatten]] bool JsonChildren::next(std::string_view& name, std::string_view& text) {
   size_t start = 0;
   name = {};
   for (size_t i = 0, depth = 0; i < rest_.size(); ++i) {
