@@ -131,6 +131,15 @@ def test_protobuf_keeps_a_null(platform, folder):
 
 
 @pytest.mark.builds("millrace-connect-probe")
+def test_the_bytes_decide_between_nested_messages_beside_a_map(platform):
+    text = 'syntax = "proto3"; message M { map<string, string> m = 1; message A { string a = 1; } message B { int32 b = 2; } }'
+    registered = platform.registry.post("/subjects/m/versions", {"schemaType": "PROTOBUF", "schema": text})[1]
+    tag = b"\0" + registered["id"].to_bytes(4) + b"\4\0\2"  # [0, 1] is A for protoc, and B for Java
+    assert "a text" in str(probe(platform.registry.url, "ProtobufConverter", "read", tag + b"\x0a\6a text"))
+    assert "123" in str(probe(platform.registry.url, "ProtobufConverter", "read", tag + b"\x10\x7b"))
+
+
+@pytest.mark.builds("millrace-connect-probe")
 def test_protobuf_drops_no_digit_of_a_time(platform):
     url, order = platform.registry.url, order_class()(id=1)
     order.at.FromMicroseconds(1_700_000_000_123_456)

@@ -114,6 +114,32 @@ def test_statistics_are_those_of_the_topic(node):
     assert [described(name)["last-message"] == "n/a" for name in ("s", "joined", "t")] == [False, False, True]
 
 
+@pytest.mark.parametrize("value_format", ["JSON", "AVRO"])
+def test_each_further_insert_of_a_request_is_one_request_to_the_broker(node, value_format):
+    def look_ups():
+        return sum(map(int, re.findall(r'millrace_requests_total{api="(?:Metadata|ListOffsets)"} (\d+)', node.metrics())))
+
+    create = CREATE.format("s", "s").replace("JSON", value_format)
+    node.sql.run(create)
+    before = look_ups()
+    node.sql.run("".join(f"INSERT INTO s VALUES ('k', {n});" for n in range(100)))
+    assert look_ups() - before < 50
+    assert node.sql.rows("SELECT n FROM s;") == [[n] for n in range(100)]
+    again = create.replace("n INT", "n STRING")
+    node.sql.run(f"INSERT INTO s VALUES ('k', 1); DROP STREAM s DELETE TOPIC; {again} INSERT INTO s VALUES ('k', 'new');")
+    assert node.sql.rows("SELECT n FROM s;") == [["new"]]
+
+
+def test_the_bytes_decide_between_nested_messages_beside_a_map(node):
+    text = 'syntax = "proto3"; message M { map<string, string> m = 1; message A { string a = 1; } message B { int32 b = 2; } }'
+    registered = node.registry.post("/subjects/t-value/versions", {"schemaType": "PROTOBUF", "schema": text})[1]
+    tag = b"\0" + registered["id"].to_bytes(4) + b"\4\0\2"  # [0, 1] is A for protoc, and B for Java
+    produce(f"127.0.0.1:{node.port}", "t", [{"value": tag + data, "partition": 0} for data in [b"\x10\7", b"\x0a\1x"] * 3])
+    assert millrace(node, "consume", "t", "-e", "--value-schema", "registry") == (0, '{"b":7}\n{"a":"x"}\n' * 3)
+    node.sql.run("CREATE STREAM t (a STRING, b INT) WITH (KAFKA_TOPIC='t', VALUE_FORMAT='PROTOBUF');")
+    assert node.sql.rows("SELECT a, b FROM t;") == [[None, 7], ["x", None]] * 3
+
+
 def test_statements(node):
     sql = node.sql
     assert "ksql" not in millrace(node, "topic", "list", "--internal")[1], "an unused server creates no topic"
