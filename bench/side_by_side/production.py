@@ -12,7 +12,7 @@ import statistics
 import subprocess
 import time
 
-from . import nats, systems, workloads
+from . import keyed, nats, systems, workloads
 
 USER, PASSWORD = "bench", "only-for-the-benchmark"
 PRODUCERS = "-k 12 -d 5 --idempotent --compression lz4 --value-size 1024 --batch-bytes 32768 --partitions-per-request 4"
@@ -21,6 +21,7 @@ WARMUP_STEP_SECONDS = 10
 WARMUP_STEPS_MAX = 60
 # A JVM is warm when the mean rate of so many steps is at most this much above that of the steps before them.
 STEADY_STEPS, STEADY_GAIN = 6, 0.03
+ROUND_WARMUP_SECONDS = 25  # a JVM that was paused needs longer than the others to regain its rate
 RESUME_SECONDS = 8  # for a paused cluster to elect its controller again
 
 
@@ -50,6 +51,8 @@ class Secured:
             }
         login = ["sasl.mechanism=SCRAM-SHA-512", f'sasl.jaas.config={module} username="{USER}" password="{PASSWORD}";']
         (self.folder / "client.properties").write_text("\n".join(["security.protocol=SASL_SSL", *login, *authority.settings()]))
+        self.librdkafka_login = {"security.protocol": "SASL_SSL", "ssl.ca.location": str(authority.certificate)}
+        self.librdkafka_login |= {"sasl.mechanism": "SCRAM-SHA-512", "sasl.username": USER, "sasl.password": PASSWORD}
         admin = ["security.protocol=SSL", *authority.settings(authority.issue("admin"))]
         (self.folder / "admin.properties").write_text("\n".join(admin))
 
@@ -111,8 +114,13 @@ def load(bench, system, row):
         arguments += ["--rate", bench.o.rate]
     if options.get("defaults"):
         options = options | {"durable": isinstance(system, systems.Millrace)}
+    if isinstance(system, systems.Kafka):
+        options = options | {"warmup_s": ROUND_WARMUP_SECONDS}
+    row = dataclasses.replace(row, arguments=arguments, options=options)
+    if options.get("keyed"):
+        return keyed.load(bench, system, row, system.librdkafka_login)
     before = thread_seconds(system)
-    sample = workloads.load(bench, system, dataclasses.replace(row, arguments=arguments, options=options))
+    sample = workloads.load(bench, system, row)
     if isinstance(system, systems.Millrace):
         used = {thread: seconds - before.get(thread, 0) for thread, seconds in thread_seconds(system).items()}
         sample["busiest_thread"] = max(used.values()) / statistics.mean(s for (_, name), s in used.items() if "loop" in name)
@@ -168,14 +176,19 @@ def rows():
     spread = ("busiest_thread", "busiest thread / mean of the loops", False)
     half = {"at_half": True, "seconds": 30}  # a shorter run could miss the kernel's periodic write-back
 
-    def row(name, title, metrics, **options):
-        options |= {"partitions": 100, "copies": 3, "writes_gb": 3, "warmup_s": 8}
-        return workloads.Row(f"production/{name}", title, metrics, load, LOAD, group="production", options=options)
+    small = [("cpu_us_per_record", "broker us/record", False), ("records_per_s", "records/s", True)]
+    reader = ["consume", "--commit-interval-ms", 1000]
+    many = {"keyed": True, "partitions": 1000, "writes_gb": 0.5, "warmup_s": 15}
+
+    def row(name, title, metrics, arguments=LOAD, **options):
+        options = {"partitions": 100, "copies": 3, "writes_gb": 3, "warmup_s": 8} | options
+        return workloads.Row(f"production/{name}", title, metrics, load, arguments, group="production", options=options)
 
     return [
         row("max", "three brokers, three replicas, TLS, SCRAM, ACLs, lz4, 100 partitions, at full speed", full),
         row("max/durable", "the same, and both sync every write", full, durable=True),
         row("defaults", "the same; Millrace syncs every write, Kafka none", [*full, spread], defaults=True),
+        row("keyed", "2,000 keyed records of 200 B a second, 1,000 partitions", small, reader, defaults=True, **many),
         row("half", "the same without syncs, at half of Kafka's best rate", tail, **half),
         row("half/durable", "the same rate; Millrace syncs every write, Kafka none", tail, defaults=True, **half),
     ]

@@ -11,6 +11,7 @@ LARGE = {"mb_per_s": 3.5, "cpu_s_per_gb": 1 / 5, "machine_s_per_gb": 1 / 5}
 CALM = {"p50_us": 1, "p99_9_us": 1 / 5}
 RATIOS = {
     "production/defaults": {"mb_per_s": 3, "cpu_s_per_produced_gb": 1 / 3},
+    "production/keyed": {"cpu_us_per_record": 1 / 3},
     "production/max": {"mb_per_s": 3, "cpu_s_per_produced_gb": 1 / 5},
     "production/half/durable": {"e2e_p99_us": 1 / 3, "e2e_p99_9_us": 1 / 3},
     "E2": {"cpu_s_per_gb": 1 / 4},
