@@ -112,7 +112,8 @@ void add_fetch_options(CLI::App* c, perf::PerfLoad& o) {
   }
   if (o.only_fetches()) {
     c->add_flag("--from-beginning", o.fetch.from_beginning, "Start at the oldest record instead of the end");
-    c->add_flag("--until-end", o.fetch.until_end, "Stop at the current end of the partitions")
+    c->add_flag("--until-end", o.fetch.until_end,
+                "Stop at the current end of the partitions, if that comes before --seconds")
         ->needs(c->get_option("--from-beginning"));
   }
 }
