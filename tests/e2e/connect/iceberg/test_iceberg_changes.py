@@ -188,6 +188,7 @@ def test_rows_are_found_in_the_files_of_other_writers(sink, table, writer):
         "seen": "timestamp",
     }
     table.create({"n": "long", **ids})
+    table.settings["iceberg.tables.numbers-are-milliseconds"] = "true"
     sink.create(table.settings)
     apply(sink, [row(0, 0) | {"id": -(2**31), "name": None}])
     sink.create(table.settings, UPSERTS, {"iceberg.tables.default-id-columns": ",".join(ids)})
@@ -357,8 +358,10 @@ def test_both_sinks_read_iso_strings_and_plain_milliseconds(platform, table, fol
     with LogicalPostgres(folder) as postgres:
         postgres.run("CREATE TABLE events (id int PRIMARY KEY, made timestamp, seen timestamp, clock time)")
         table.create({"id": "int", "made": "timestamp", "seen": "timestamp", "clock": "time"})
-        platform.worker.create("lake", table.settings | formats | {"iceberg.tables": table.name, INTERVAL: 0} | UPSERTS)
-        platform.worker.create("copy", copy_into(postgres) | formats | {"use.time.zone": "Asia/Tokyo"})
+        lake = {"iceberg.tables": table.name, INTERVAL: 0, "iceberg.tables.numbers-are-milliseconds": "true"}
+        copy = {"use.time.zone": "Asia/Tokyo", "timestamp.fields.list": "made", "timestamp.precision.mode": "milliseconds"}
+        platform.worker.create("lake", table.settings | formats | lake | UPSERTS)
+        platform.worker.create("copy", copy_into(postgres) | formats | copy)
         in_lake = [{"id": 1, "made": 1_000_000, "seen": 86_400_000_000, "clock": 60_000_000}]
         assert_becomes(table.rows, in_lake, "the row in Iceberg", 60)
         in_copy = [("1", "1970-01-01 09:00:01", "1970-01-02 00:00:00", "00:01:00")]
