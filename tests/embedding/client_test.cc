@@ -1,7 +1,7 @@
 // The client library against real brokers: producing, fetching, transactions, following a topic.
 #include "client/admin/cluster/cluster_state.h"
-#include "client/admin/topics/configs.h"
 #include "client/admin/cluster/reports.h"
+#include "client/admin/topics/configs.h"
 #include "embedding/client_rig.h"
 #include "platform/blocking/topic_follower.h"
 

@@ -7,8 +7,8 @@
 #include "cli/output/json.h"
 #include "cli/output/table.h"
 #include "cli/units.h"
-#include "client/admin/moves/replication_throttle.h"
 #include "client/admin/cluster/nodes.h"
+#include "client/admin/moves/replication_throttle.h"
 
 namespace millrace::cli {
 namespace {

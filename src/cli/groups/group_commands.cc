@@ -11,9 +11,9 @@
 #include "cli/output/json.h"
 #include "cli/output/table.h"
 #include "cli/units.h"
-#include "client/admin/topics/configs.h"
 #include "client/admin/groups/group_changes.h"
 #include "client/admin/groups/group_description.h"
+#include "client/admin/topics/configs.h"
 #include "meta/dead_letter_topic.h"
 
 namespace millrace::cli {

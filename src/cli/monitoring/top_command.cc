@@ -7,8 +7,8 @@
 #include "cli/monitoring/monitoring_commands.h"
 #include "cli/output/json.h"
 #include "client/admin/cluster/cluster_state.h"
-#include "client/admin/security/connections.h"
 #include "client/admin/cluster/reports.h"
+#include "client/admin/security/connections.h"
 
 namespace millrace::cli {
 namespace {

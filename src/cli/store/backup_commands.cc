@@ -9,10 +9,10 @@
 #include "cli/output/terminal.h"
 #include "cli/store/store_commands.h"
 #include "cli/units.h"
-#include "client/admin/store/backup.h"
 #include "client/admin/groups/group_description.h"
-#include "client/admin/topics/records.h"
+#include "client/admin/store/backup.h"
 #include "client/admin/store/tier_status.h"
+#include "client/admin/topics/records.h"
 
 namespace millrace::cli {
 namespace {

@@ -6,9 +6,9 @@
 #include "cli/store/store_commands.h"
 #include "cli/units.h"
 #include "client/admin/store/backup.h"
+#include "client/admin/store/tier_status.h"
 #include "client/admin/topics/configs.h"
 #include "client/admin/topics/records.h"
-#include "client/admin/store/tier_status.h"
 #include "record/batch_iterator.h"
 
 namespace millrace::cli {

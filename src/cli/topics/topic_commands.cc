@@ -10,8 +10,8 @@
 #include "cli/topics/topic_durability.h"
 #include "cli/topics/topic_names.h"
 #include "cli/units.h"
-#include "client/admin/groups/group_description.h"
 #include "client/admin/cluster/log_dirs.h"
+#include "client/admin/groups/group_description.h"
 #include "client/admin/topics/records.h"
 #include "client/admin/topics/topics.h"
 

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <set>
 
-#include "client/admin/topics/configs.h"
 #include "client/admin/cluster/log_dirs.h"
+#include "client/admin/topics/configs.h"
 #include "meta/options.h"
 
 namespace millrace::cli {

@@ -1,8 +1,8 @@
 #include "application.h"
 
-#include "client/admin/topics/configs.h"
 #include "client/admin/groups/group_changes.h"
 #include "client/admin/groups/group_description.h"
+#include "client/admin/topics/configs.h"
 #include "client/admin/topics/records.h"
 #include "client/admin/topics/topics.h"
 #include "record/batch_iterator.h"

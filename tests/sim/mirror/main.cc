@@ -5,9 +5,9 @@
 #include <fmt/format.h>
 
 #include "../seed_program.h"
-#include "client/admin/topics/configs.h"
 #include "client/admin/groups/group_description.h"
 #include "client/admin/mirrors/mirrors.h"
+#include "client/admin/topics/configs.h"
 #include "client/admin/topics/records.h"
 #include "client/admin/topics/topics.h"
 #include "record/batch_iterator.h"

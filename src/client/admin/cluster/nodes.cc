@@ -1,7 +1,7 @@
 #include "client/admin/cluster/nodes.h"
 
-#include "client/admin/topics/configs.h"
 #include "client/admin/cluster/log_dirs.h"
+#include "client/admin/topics/configs.h"
 #include "wire/messages/add_raft_voter.h"
 #include "wire/messages/remove_raft_voter.h"
 #include "wire/messages/unregister_broker.h"

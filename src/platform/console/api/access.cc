@@ -1,11 +1,11 @@
 // Users, ACLs, roles and quotas, and the question which entry lets a user do something.
 #include "base/strings/text.h"
 #include "client/admin/security/acls.h"
-#include "client/admin/topics/configs.h"
 #include "client/admin/security/connections.h"
 #include "client/admin/security/quotas.h"
 #include "client/admin/security/roles.h"
 #include "client/admin/security/users.h"
+#include "client/admin/topics/configs.h"
 #include "io/posix_random.h"
 #include "platform/console/api/call.h"
 #include "security/acls/authorizer.h"

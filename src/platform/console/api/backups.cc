@@ -3,8 +3,8 @@
 
 #include <ranges>
 
-#include "client/admin/store/backup.h"
 #include "client/admin/cluster/cluster_health.h"
+#include "client/admin/store/backup.h"
 #include "client/admin/store/tier_status.h"
 #include "client/admin/topics/topics.h"
 #include "platform/console/api/call.h"

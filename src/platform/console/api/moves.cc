@@ -2,9 +2,9 @@
 #include <fmt/format.h>
 
 #include "client/admin/cluster/log_dirs.h"
+#include "client/admin/cluster/nodes.h"
 #include "client/admin/moves/reassignment.h"
 #include "client/admin/moves/replication_throttle.h"
-#include "client/admin/cluster/nodes.h"
 #include "platform/blocking/without_exceptions.h"
 #include "platform/console/api/call.h"
 

@@ -1,9 +1,9 @@
 #include "platform/streams/runtime/topic_layout.h"
 
 #include "base/binary/crc32c.h"
-#include "client/admin/topics/configs.h"
 #include "client/admin/groups/group_changes.h"
 #include "client/admin/groups/group_description.h"
+#include "client/admin/topics/configs.h"
 #include "client/admin/topics/records.h"
 #include "client/admin/topics/topics.h"
 #include "platform/blocking/session.h"
