@@ -69,6 +69,7 @@ Produce::Produce(Call&& call, const wire::ProduceRequest& request)
     : call_(std::move(call)),
       acks_(request.acks),
       has_transactional_id_(request.transactional_id.has_value()),
+      can_delay_(call_.view().image->format_level() >= meta::kFormatTeams),
       timeout_ms_(request.timeout_ms),
       inflation_left_(kInflatedRequestMax) {
   response_.responses.reserve(request.topic_data.size());
@@ -119,14 +120,13 @@ std::optional<AcceptedBatch> Produce::accept(const meta::Topic* known, uint64_t 
                   "the request is too large when decompressed; retry the remaining batches");
   const uint64_t inflated_before = codecs.inflated_bytes();
   // The previous release could not read the state of a waiting record. A retention of 0 rejects all that would have to wait.
-  const bool can_delay = call_.view().image->format_level() >= meta::kFormatTeams;
-  if (!can_delay) rules.retention_ms = 0;
+  if (!can_delay_) rules.retention_ms = 0;
   Result<record::ValidatedBatch> valid = record::validate(records.view, rules, now, codecs, &record_errors);
   // A dead letter has the headers of its record, which may have come from a mirror.
   if (valid.code() == ErrorCode::invalid_record && from_broker(call_)) {
     rules.has_delivery_times = false;
     valid = record::validate(records.view, rules, now, codecs);
-  } else if (valid.code() == ErrorCode::invalid_record && !can_delay) {
+  } else if (valid.code() == ErrorCode::invalid_record && !can_delay_) {
     rules.retention_ms = -1;
     record_errors.clear();
     valid = record::validate(records.view, rules, now, codecs, &record_errors);

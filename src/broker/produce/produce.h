@@ -134,6 +134,7 @@ class Produce {
   Call call_;
   int16_t acks_;
   bool has_transactional_id_;
+  bool can_delay_;
   int32_t timeout_ms_;
   size_t inflation_left_;  // bytes that may still be decompressed
   wire::ProduceResponse response_;
