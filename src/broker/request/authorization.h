@@ -1,4 +1,4 @@
-// Authorization rules that several handlers share. The basic check is Call::may(); docs/operating/authorization.md
+// Authorization rules that several handlers share. The basic check is Call::may(); docs/reference/permissions.md
 // lists what each API needs. A handler checks a name before it looks the name up, so that the error does not
 // show whether the resource exists.
 //

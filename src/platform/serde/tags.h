@@ -9,7 +9,7 @@
 namespace millrace::serde {
 
 struct TaggedEntity {
-  std::string path;  ///< names separated by dots; docs/guides/schema-registry.md has the form for each format
+  std::string path;  ///< names separated by dots; docs/reference/registry-api.md has the form for each format
   bool is_field;     ///< else a record
   std::vector<std::string> tags;
 };

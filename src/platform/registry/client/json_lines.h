@@ -1,5 +1,5 @@
 // Records as lines of JSON: the one format of `millrace consume --json`, `millrace produce --input json`, and the
-// console's export, import and forms. docs/guides/command-line.md has its fields.
+// console's export, import and forms. docs/reference/record-lines.md has its fields.
 #pragma once
 
 #include <map>
