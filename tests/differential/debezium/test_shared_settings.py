@@ -124,7 +124,9 @@ def test_the_outbox_router(pair, server, case):
         CREATE TABLE outbox (id uuid PRIMARY KEY DEFAULT gen_random_uuid(), aggregatetype text NOT NULL, aggregateid text NOT NULL,
                              type text, payload jsonb, at timestamp DEFAULT '2026-01-02 03:04:05.678901');
         INSERT INTO outbox (aggregatetype, aggregateid, type, payload) VALUES ('Order', '42', 'made', '{"a": 1}')""")
-    with pair.capture({**server.capture(), **transform("outbox.EventRouter", **OUTBOX_CASES[case])}, ("java", "ours")) as run:
+    # Debezium skips an update by default, and Millrace stops at it.
+    router = transform("outbox.EventRouter", table_op_invalid_behavior="warn", **OUTBOX_CASES[case])
+    with pair.capture({**server.capture(), **router}, ("java", "ours")) as run:
         run.await_streaming()
         server.run("""UPDATE outbox SET type = 'changed'; DELETE FROM outbox;
             INSERT INTO outbox (aggregatetype, aggregateid, type, payload) VALUES ('Order', '43', NULL, NULL),
